@@ -33,9 +33,12 @@ def send(request: Request) -> tuple[int | None, Message, bytes]:
         return None, Message(), str(error).encode()
 
 
-def call(method: str, path: str, body: bytes | None = None, *, or_absent: bool = False, **fields: str) -> tuple[Message, bytes]:
+def call(
+    method: str, path: str, body: bytes | None = None, *, or_absent: bool = False, **fields: str
+) -> tuple[Message, bytes]:
     """Returns the response's headers and body, and exits on an unexpected status. After a 504 or a broken connection a write
-    may have been applied, or may still be. Every attempt has the same Idempotency-Key, so the write is executed once."""
+    may have been applied, or may still be. Every attempt has the same Idempotency-Key, so the write is executed once.
+    """
     headers = {name.replace("_", "-"): value for name, value in fields.items()}
     if method != "GET":
         headers["Idempotency-Key"] = str(uuid.uuid4())
@@ -61,8 +64,10 @@ def hello() -> None:
     call("PUT", "keys/examples/hello", b"world")
     for level in ("strong", "bounded:200ms", "eventual"):
         header, value = call("GET", f"keys/examples/hello?read={level}", or_absent=True)
-        print(f"{level}: {value.decode()}, index {header['Quorate-Applied-Index']}, "
-              f"at most {header['Quorate-Age-Ms']} ms old ({header['Quorate-Basis']})")
+        print(
+            f"{level}: {value.decode()}, index {header['Quorate-Applied-Index']}, "
+            f"at most {header['Quorate-Age-Ms']} ms old ({header['Quorate-Basis']})"
+        )
 
 
 def tokens() -> None:
@@ -90,7 +95,9 @@ def ranges() -> None:
 
 def sla() -> None:
     """An SLA lists the preferred consistency level and its fallbacks."""
-    header, _ = call("GET", f"keys/examples/hello?sla={quote('strong@1s > bounded:1s@100ms > eventual')}", or_absent=True)
+    header, _ = call(
+        "GET", f"keys/examples/hello?sla={quote('strong@1s > bounded:1s@100ms > eventual')}", or_absent=True
+    )
     print(f"sla: from node {header['Quorate-Node']} ({header['Quorate-Basis']})")
 
 
@@ -108,9 +115,13 @@ def once() -> None:
     """An order that may be repeated at any later time, because a marker key records that it has been executed."""
     call("PUT", "keys/examples/stock", b"10")
     name = f"examples/orders/{uuid.uuid4()}"
-    order = {"if": [{"key": name, "exists": False}],
-             "then": [{"operation": "incr", "key": "examples/stock", "by": -1},
-                      {"operation": "put", "key": name, "value": "sold"}]}
+    order = {
+        "if": [{"key": name, "exists": False}],
+        "then": [
+            {"operation": "incr", "key": "examples/stock", "by": -1},
+            {"operation": "put", "key": name, "value": "sold"},
+        ],
+    }
     executed = [execute(order) for _ in range(3)]  # as if two answers had been lost
     _, stock = call("GET", "keys/examples/stock")
     print(f"sent {len(executed)} times, executed {sum(executed)}: {stock.decode()} left")

@@ -21,9 +21,20 @@ class EtcdLauncher:
         """Returns the flags that etcd and `etcdutl snapshot restore` share."""
         advertised = self.advertised_peer_url or self.peer_url
         members = self.members or f"{self.name}={advertised}"
-        return [f"--name={self.name}", f"--data-dir={self.data_dir}", f"--initial-cluster={members}",
-                f"--initial-advertise-peer-urls={advertised}", f"--initial-cluster-token={self.token}"]
+        return [
+            f"--name={self.name}",
+            f"--data-dir={self.data_dir}",
+            f"--initial-cluster={members}",
+            f"--initial-advertise-peer-urls={advertised}",
+            f"--initial-cluster-token={self.token}",
+        ]
 
     def command(self, *flags: str) -> list[str]:
-        return [str(self.program), *self.identity(), f"--listen-peer-urls={self.peer_url}",
-                f"--listen-client-urls={self.client_url}", f"--advertise-client-urls={self.client_url}", *flags]
+        return [
+            str(self.program),
+            *self.identity(),
+            f"--listen-peer-urls={self.peer_url}",
+            f"--listen-client-urls={self.client_url}",
+            f"--advertise-client-urls={self.client_url}",
+            *flags,
+        ]

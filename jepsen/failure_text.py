@@ -37,4 +37,6 @@ def differing_replicas(report: dict[str, Any]) -> str:
     """`report` is the output of `quorate --json verify`."""
     names = [one.get("description") or one["name"] for one in report["differences"]]
     listed = ", ".join(names[:MAX_KEYS]) + (" and more" if len(names) > MAX_KEYS else "")
-    return f"members {report['differing_members']} differ at index {report['index']}" + (f": {listed}" if listed else "")
+    return f"members {report['differing_members']} differ at index {report['index']}" + (
+        f": {listed}" if listed else ""
+    )

@@ -23,25 +23,51 @@ def practise(names: list[str], healthy_seconds: float) -> None:
         for fault, nodes in inject(cluster, faults):
             print(fault.description + (f" (nodes: {', '.join(map(str, sorted(nodes)))})" if nodes else ""))
         pages = ", ".join(f"http://{node.host}:{node.http_port}/" for node in cluster)
-        print(f"The leader was node {leader.id}. In another terminal:\n\n"
-              f"  export QUORATE_ENDPOINTS={cluster.endpoints()}\n  {BIN / 'quorate'} doctor\n\n"
-              f"or open {pages}\nPress Ctrl-C to stop.", flush=True)
+        print(
+            f"The leader was node {leader.id}. In another terminal:\n\n"
+            f"  export QUORATE_ENDPOINTS={cluster.endpoints()}\n  {BIN / 'quorate'} doctor\n\n"
+            f"or open {pages}\nPress Ctrl-C to stop.",
+            flush=True,
+        )
         time.sleep(3600)  # as long as the load runs
 
 
 def parse_arguments() -> argparse.Namespace:
-    parser = argparse.ArgumentParser(prog="./run practice", description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter,
-                                     epilog="\n".join(f"  {name:16} {fault.description}" for name, fault in FAULTS.items()))
-    parser.add_argument("faults", nargs="*", metavar="FAULT",
-                        help="inject this fault (listed below). With --score, choose only among these")
-    parser.add_argument("--healthy", type=float, default=10, metavar="SECONDS",
-                        help="wait this long before the fault (default: %(default)s)")
-    parser.add_argument("--score", type=int, metavar="N",
-                        help="run N trials and a healthy cluster. Exit with 1 below 19 of 20, or after a false accusation")
-    parser.add_argument("--seed", type=int, default=random.randrange(10**6), help="choose the faults of --score with this seed")
-    parser.add_argument("--jobs", type=int, default=2, metavar="N",
-                        help="run this many clusters of --score at once (default: %(default)s)")
+    parser = argparse.ArgumentParser(
+        prog="./run practice",
+        description=__doc__,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+        epilog="\n".join(f"  {name:16} {fault.description}" for name, fault in FAULTS.items()),
+    )
+    parser.add_argument(
+        "faults",
+        nargs="*",
+        metavar="FAULT",
+        help="inject this fault (listed below). With --score, choose only among these",
+    )
+    parser.add_argument(
+        "--healthy",
+        type=float,
+        default=10,
+        metavar="SECONDS",
+        help="wait this long before the fault (default: %(default)s)",
+    )
+    parser.add_argument(
+        "--score",
+        type=int,
+        metavar="N",
+        help="run N trials and a healthy cluster. Exit with 1 below 19 of 20, or after a false accusation",
+    )
+    parser.add_argument(
+        "--seed", type=int, default=random.randrange(10**6), help="choose the faults of --score with this seed"
+    )
+    parser.add_argument(
+        "--jobs",
+        type=int,
+        default=2,
+        metavar="N",
+        help="run this many clusters of --score at once (default: %(default)s)",
+    )
     options = parser.parse_args()
     for name in options.faults:
         if name not in FAULTS:

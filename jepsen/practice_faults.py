@@ -36,13 +36,16 @@ def start_process(cluster: Cluster, command: list[str]) -> subprocess.Popen[byte
         with contextlib.suppress(ProcessLookupError):
             os.killpg(process.pid, signal.SIGKILL)
         process.wait()
+
     cluster.at_stop.append(end)
     return process
 
 
 def start_cli(cluster: Cluster, *arguments: str) -> subprocess.Popen[bytes]:
     """Starts `quorate` against the cluster."""
-    return start_process(cluster, [*DIE_WITH_PARENT, str(BIN / "quorate"), "--endpoints", cluster.endpoints(), *arguments])
+    return start_process(
+        cluster, [*DIE_WITH_PARENT, str(BIN / "quorate"), "--endpoints", cluster.endpoints(), *arguments]
+    )
 
 
 def repeat(cluster: Cluster, interval: float, action: Callable[[], None]) -> None:
@@ -53,6 +56,7 @@ def repeat(cluster: Cluster, interval: float, action: Callable[[], None]) -> Non
         action()
         while not stopped.wait(interval):
             action()
+
     thread = threading.Thread(target=loop, daemon=True)
     thread.start()
     cluster.at_stop += [thread.join, stopped.set]
@@ -116,8 +120,20 @@ def huge_scan(cluster: Cluster, _: Node, __: Node) -> set[int]:
 
 
 def large_values(cluster: Cluster, _: Node, __: Node) -> set[int]:
-    start_cli(cluster, "bench", "--workload", "put", "--keys", "100", "--value-size", "1MiB", "--clients", "4",
-              "--duration", "1h")
+    start_cli(
+        cluster,
+        "bench",
+        "--workload",
+        "put",
+        "--keys",
+        "100",
+        "--value-size",
+        "1MiB",
+        "--clients",
+        "4",
+        "--duration",
+        "1h",
+    )
     return set()
 
 
@@ -131,6 +147,7 @@ def short_pauses(cluster: Cluster, _: Node, follower: Node) -> set[int]:
         follower.pause()
         time.sleep(0.3)
         follower.resume()
+
     repeat(cluster, 2, pause)
     return {follower.id}
 
@@ -149,6 +166,7 @@ def leader_crashes(cluster: Cluster, _: Node, __: Node) -> set[int]:
     def crash_leader() -> None:
         if leader := cluster.leader_id():
             crash(cluster[leader])
+
     repeat(cluster, 3.8, crash_leader)
     return all_ids(cluster)
 
@@ -156,6 +174,7 @@ def leader_crashes(cluster: Cluster, _: Node, __: Node) -> set[int]:
 def leader_changes(cluster: Cluster, _: Node, __: Node) -> set[int]:
     def move() -> None:
         cluster.quorate("leader", "move")
+
     repeat(cluster, 4, move)
     return set()
 
@@ -215,25 +234,43 @@ FAULTS = {
     "paused-majority": Fault("two nodes were paused for 6 s", paused_majority, ("outage",), ("STOOD STILL",)),
     "never-started": Fault("a member was added and never started", never_started, ("NEVER STARTED",)),
     # The client that first writes the keys to scan is a heavy load too.
-    "huge-scan": Fault("a client scans all keys repeatedly", huge_scan, ("HUGE SCAN",), ("LARGE VALUES", "HOT CLIENT"), "load"),
+    "huge-scan": Fault(
+        "a client scans all keys repeatedly", huge_scan, ("HUGE SCAN",), ("LARGE VALUES", "HOT CLIENT"), "load"
+    ),
     "frozen": Fault("the cluster is frozen", frozen, ("FROZEN",), traits="frozen"),
-    "hot-client": Fault("a client increments one key at full speed", hot_client, ("HOT CLIENT", "HOT KEY"), traits="load writes"),
+    "hot-client": Fault(
+        "a client increments one key at full speed", hot_client, ("HOT CLIENT", "HOT KEY"), traits="load writes"
+    ),
     "large-values": Fault("a client writes 1 MB values", large_values, ("LARGE VALUES",), traits="load writes"),
-    "slow-disk": Fault("each fsync on the leader takes 60 ms longer", slow_disk, ("SLOW DISK",), traits="writes disk",
-                       needs="slow-syncs"),
+    "slow-disk": Fault(
+        "each fsync on the leader takes 60 ms longer",
+        slow_disk,
+        ("SLOW DISK",),
+        traits="writes disk",
+        needs="slow-syncs",
+    ),
     "wrong-clock": Fault("a follower's wall clock is 3 s ahead", wrong_clock, ("CLOCK",), needs="clock-jump"),
-    "slow-link": Fault("30 ms of latency each way between the leader and a follower", slow_link, ("SLOW LINK",), traits="link"),
-    "lossy-link": Fault("20% of the leader's messages to a follower are lost", lossy_link, ("LOSSY LINK",), traits="link"),
-    "one-way-link": Fault("all of the leader's messages to a follower are lost", one_way_link, ("ONE-WAY",), traits="link cut"),
+    "slow-link": Fault(
+        "30 ms of latency each way between the leader and a follower", slow_link, ("SLOW LINK",), traits="link"
+    ),
+    "lossy-link": Fault(
+        "20% of the leader's messages to a follower are lost", lossy_link, ("LOSSY LINK",), traits="link"
+    ),
+    "one-way-link": Fault(
+        "all of the leader's messages to a follower are lost", one_way_link, ("ONE-WAY",), traits="link cut"
+    ),
     "cut-link": Fault("the leader and a follower cannot reach each other", cut_link, ("NO LINK",), traits="link cut"),
     "isolated-node": Fault("a follower can reach no other node", isolated_node, ("ISOLATED",), traits="cut isolated"),
-    "isolated-leader": Fault("the leader can reach no other node", isolated_leader, ("ISOLATED",), traits="cut isolated leader"),
+    "isolated-leader": Fault(
+        "the leader can reach no other node", isolated_leader, ("ISOLATED",), traits="cut isolated leader"
+    ),
     "short-pauses": Fault("a follower is paused for 300 ms every 2 s", short_pauses, ("STOOD STILL",)),
     "paused-node": Fault("a follower is paused (SIGSTOP)", paused_node, ("SILENT",), traits="down"),
     "killed-node": Fault("a follower is killed", killed_node, ("DOWN",), traits="down"),
     "crash-loop": Fault("a follower is killed every 5 s", crash_loop, ("CRASH LOOP",), ("DOWN",), "crashes"),
-    "leader-crashes": Fault("the current leader is killed every 5 s", leader_crashes, ("CRASH LOOP",), ("DOWN",),
-                            "crashes roams"),
+    "leader-crashes": Fault(
+        "the current leader is killed every 5 s", leader_crashes, ("CRASH LOOP",), ("DOWN",), "crashes roams"
+    ),
     "leader-changes": Fault("leadership moves every 4 s", leader_changes, ("UNREST",), traits="elections"),
 }
 
@@ -247,7 +284,9 @@ def loaded_cluster(faults: Sequence[Fault], rate: int) -> Iterator[Cluster]:
         nemesis.prepare(cluster, [fault.needs for fault in faults if fault.needs])
         with cluster:
             cluster.wait_ready()
-            start_cli(cluster, "bench", "--workload", "ycsb-a", "--keys", "1000", "--rate", str(rate), "--duration", "1h")
+            start_cli(
+                cluster, "bench", "--workload", "ycsb-a", "--keys", "1000", "--rate", str(rate), "--duration", "1h"
+            )
             yield cluster
     finally:
         cluster.stop()

@@ -20,9 +20,20 @@ TARGET = 19 / 20
 LIGHT_RATE, HEALTHY_RATE = 100, 500  # requests a second
 
 # Pairs of traits that are not combined, because one fault would remove the other or its only evidence.
-CONFLICTS = [("load", "load"), ("frozen", "writes"), ("cut", "cut"), ("isolated", "down"), ("leader", "link"),
-             ("leader", "disk"), ("crashes", "crashes"), ("roams", "link"), ("roams", "disk"), ("elections", "crashes"),
-             ("elections", "down"), ("elections", "cut")]
+CONFLICTS = [
+    ("load", "load"),
+    ("frozen", "writes"),
+    ("cut", "cut"),
+    ("isolated", "down"),
+    ("leader", "link"),
+    ("leader", "disk"),
+    ("crashes", "crashes"),
+    ("roams", "link"),
+    ("roams", "disk"),
+    ("elections", "crashes"),
+    ("elections", "down"),
+    ("elections", "cut"),
+]
 # Two faults with these traits leave no majority, at least at times.
 TAKES_A_VOTER = {"cut", "down", "crashes"}
 
@@ -46,7 +57,9 @@ def compatible(one: str, other: str) -> bool:
 def choose_trials(count: int, seed: int, names: Sequence[str]) -> list[Sequence[str]]:
     """Single faults alternate with pairs."""
     chance = random.Random(seed)
-    pairs = [pair for pair in itertools.combinations([name for name in FAULTS if name in names], 2) if compatible(*pair)]
+    pairs = [
+        pair for pair in itertools.combinations([name for name in FAULTS if name in names], 2) if compatible(*pair)
+    ]
     return [chance.choice(pairs) if number % 2 and pairs else (chance.choice(names),) for number in range(count)]
 
 
@@ -55,8 +68,10 @@ def kind_of(line: Line) -> str:
 
 
 def is_named(fault: Fault, nodes: set[int], lines: list[Line]) -> bool:
-    return any(kind_of(line) in fault.findings and set(line["nodes"]) <= nodes and bool(line["nodes"]) == bool(nodes)
-               for line in lines)
+    return any(
+        kind_of(line) in fault.findings and set(line["nodes"]) <= nodes and bool(line["nodes"]) == bool(nodes)
+        for line in lines
+    )
 
 
 def is_false(line: Line, injected: Injected) -> bool:
@@ -109,7 +124,9 @@ def run_trial(names: Sequence[str], healthy_seconds: float, stopped: threading.E
             elapsed = time.monotonic() - begun
             for line in result.last:
                 if is_false(line, injected):
-                    result.accusations.setdefault(kind_of(line), f"after {elapsed:.0f} s: {kind_of(line)} {line['what']}")
+                    result.accusations.setdefault(
+                        kind_of(line), f"after {elapsed:.0f} s: {kind_of(line)} {line['what']}"
+                    )
             if result.seconds is not None:
                 polls_left -= 1
             elif injected and elapsed <= PATIENCE and all(is_named(*one, result.last) for one in injected):
@@ -140,5 +157,7 @@ def score(trials: list[Sequence[str]], jobs: int, healthy_seconds: float) -> boo
         pool.shutdown(cancel_futures=True)
     named = sum(result.seconds is not None for result in results)
     false = sum(len(result.accusations) for result in results)
-    print(f"doctor named all faults within {PATIENCE} s in {named} of {len(trials)} trials, with {false} false accusations")
+    print(
+        f"doctor named all faults within {PATIENCE} s in {named} of {len(trials)} trials, with {false} false accusations"
+    )
     return named >= TARGET * len(trials) and false == 0

@@ -6,7 +6,7 @@ import subprocess
 from pathlib import Path
 
 SPECIAL = " :$"  # The dynamic linker splits or expands a path at these characters, and has no way to quote them.
-NO_MATCH = 1     # an exit code of grep
+NO_MATCH = 1  # an exit code of grep
 
 
 def loadable(library: Path | str) -> str:
@@ -25,7 +25,12 @@ def _alias(directory: Path) -> str:
 
 def missing(pid: int, variable: str) -> list[Path]:
     """Returns the absolute paths in a value of LD_PRELOAD that the process has not mapped."""
-    libraries = [Path(name).resolve() for name in dict.fromkeys(variable.replace(":", " ").split()) if name.startswith("/")]
+    libraries = [
+        Path(name).resolve() for name in dict.fromkeys(variable.replace(":", " ").split()) if name.startswith("/")
+    ]
     # The map differs between runs. Reading it in this process would change the course of a simulation.
-    return [library for library in libraries
-            if subprocess.run(["grep", "-qsF", f"/{library.name}", f"/proc/{pid}/maps"], check=False).returncode == NO_MATCH]
+    return [
+        library
+        for library in libraries
+        if subprocess.run(["grep", "-qsF", f"/{library.name}", f"/proc/{pid}/maps"], check=False).returncode == NO_MATCH
+    ]

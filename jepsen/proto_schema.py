@@ -14,8 +14,12 @@ from typing import Any, NamedTuple
 import wire
 from processes import ROOT
 
-DEFAULTS = {"bytes": b"", "string": "", "bool": False,
-            **dict.fromkeys(("int32", "int64", "uint32", "uint64", "sint64", "fixed64"), 0)}
+DEFAULTS = {
+    "bytes": b"",
+    "string": "",
+    "bool": False,
+    **dict.fromkeys(("int32", "int64", "uint32", "uint64", "sint64", "fixed64"), 0),
+}
 COMMENT = re.compile(r'("[^"\n]*")|//[^\n]*|/\*.*?\*/', re.S)  # The group keeps string literals.
 STATEMENT = re.compile(r'((?:"[^"\n]*"|[^"{};])*)([{};])')
 FIELD = re.compile(r"(?:(repeated|optional) )?([\w.]+) (\w+) ?= ?(\d+)(?: ?\[.*\])?")
@@ -61,7 +65,9 @@ class Schema:
         self._packages: set[str] = set()
         self._read(path)
         for kind, fields in self.messages.items():
-            self.messages[kind] = {name: field._replace(kind=self._resolve(field.kind, kind)) for name, field in fields.items()}
+            self.messages[kind] = {
+                name: field._replace(kind=self._resolve(field.kind, kind)) for name, field in fields.items()
+            }
 
     def oneof(self, kind: str, name: str) -> dict[str, Field]:
         """Returns the members of a oneof by name, for example of oneof("Command", "operation")."""
@@ -87,8 +93,11 @@ class Schema:
         """Returns enums as names, and ignores unknown fields."""
         message, sent = Message(self, kind), wire.decode(data)
         for field in self.messages[kind].values():
-            if values := [self._decode_value(field.kind, one) for raw in sent.get(field.number, ())
-                          for one in self._unpack(field.kind, raw)]:
+            if values := [
+                self._decode_value(field.kind, one)
+                for raw in sent.get(field.number, ())
+                for one in self._unpack(field.kind, raw)
+            ]:
                 message[field.name] = values if field.repeated else values[-1]
         return message
 
@@ -161,14 +170,22 @@ class Schema:
             self.enums[_type_name(blocks)][match[1]] = int(match[2])
         else:
             label, kind, name, number = match.groups()
-            self.messages[_type_name(blocks)][name] = Field(name, int(number), kind, label == "repeated", label == "optional",
-                                                            block_name if keyword == "oneof" else None)
+            self.messages[_type_name(blocks)][name] = Field(
+                name,
+                int(number),
+                kind,
+                label == "repeated",
+                label == "optional",
+                block_name if keyword == "oneof" else None,
+            )
 
     def _resolve(self, kind: str, user: str) -> str:
         """Searches from the message `user` outwards, as protoc does."""
         scopes = user.split(".")
-        candidates = [*(".".join([*scopes[:depth], kind]) for depth in range(len(scopes), -1, -1)),
-                      *(kind.lstrip(".").removeprefix(f"{package}.") for package in self._packages)]
+        candidates = [
+            *(".".join([*scopes[:depth], kind]) for depth in range(len(scopes), -1, -1)),
+            *(kind.lstrip(".").removeprefix(f"{package}.") for package in self._packages),
+        ]
         for candidate in candidates:
             if candidate in DEFAULTS or candidate in self.messages or candidate in self.enums:
                 return candidate

@@ -2,10 +2,17 @@
 
 import re
 
-UNITS = {name: seconds for names, seconds in (("us usec usecs microsecond microseconds", 1e-6),
-                                              ("ms msec msecs millisecond milliseconds", 1e-3),
-                                              ("s sec secs second seconds", 1), ("m min mins minute minutes", 60),
-                                              ("h hr hrs hour hours", 3600)) for name in names.split()}
+UNITS = {
+    name: seconds
+    for names, seconds in (
+        ("us usec usecs microsecond microseconds", 1e-6),
+        ("ms msec msecs millisecond milliseconds", 1e-3),
+        ("s sec secs second seconds", 1),
+        ("m min mins minute minutes", 60),
+        ("h hr hrs hour hours", 3600),
+    )
+    for name in names.split()
+}
 PART = re.compile(r"\s*(\d+\.?\d*|\.\d+)\s*([a-z]*)\s*", re.ASCII)
 
 

@@ -15,9 +15,20 @@ COUNTERS = "situations.counters"  # in a cluster's directory, which no disk faul
 SAVED = "situations.json"  # in a test's directory
 
 # Each verdict names those of these that its test left out.
-MAIN = {"leader-change", "leader-cut-off", "second-vote-refused", "commit-across-terms", "tail-replaced", "log-replayed",
-        "log-corrupt", "snapshot-installed", "install-interrupted", "voters-changed", "read-at-deposed-leader",
-        "write-repeated-after-restart"}
+MAIN = {
+    "leader-change",
+    "leader-cut-off",
+    "second-vote-refused",
+    "commit-across-terms",
+    "tail-replaced",
+    "log-replayed",
+    "log-corrupt",
+    "snapshot-installed",
+    "install-interrupted",
+    "voters-changed",
+    "read-at-deposed-leader",
+    "write-repeated-after-restart",
+}
 
 AREAS = {
     "Elections": {
@@ -219,7 +230,9 @@ class Situation:
     main: bool
 
 
-CATALOGUE = {name: Situation(name, area, text, name in MAIN) for area, texts in AREAS.items() for name, text in texts.items()}
+CATALOGUE = {
+    name: Situation(name, area, text, name in MAIN) for area, texts in AREAS.items() for name, text in texts.items()
+}
 
 
 def missing(counts: Mapping[str, int], main_only: bool = False) -> list[Situation]:
@@ -235,7 +248,9 @@ def total(tests: Iterable[Mapping[str, int] | None]) -> dict[str, int]:
 
 def create_counters(directory: Path) -> dict[str, str]:
     """Returns the variables that make a process count in this directory."""
-    (directory / COUNTERS).write_bytes(b"".join(SLOT.pack(name.encode(), 0) for name in sorted([PROCESSES, *CATALOGUE])))
+    (directory / COUNTERS).write_bytes(
+        b"".join(SLOT.pack(name.encode(), 0) for name in sorted([PROCESSES, *CATALOGUE]))
+    )
     return {VARIABLE: str(directory / COUNTERS)}
 
 
@@ -243,7 +258,9 @@ def read_counters(directory: Path) -> dict[str, int] | None:
     """Returns None if no process has counted there."""
     if not (directory / COUNTERS).exists():
         return None
-    counts = {name.rstrip(b"\0").decode(): count for name, count in SLOT.iter_unpack((directory / COUNTERS).read_bytes())}
+    counts = {
+        name.rstrip(b"\0").decode(): count for name, count in SLOT.iter_unpack((directory / COUNTERS).read_bytes())
+    }
     return {name: counts[name] for name in CATALOGUE} if counts[PROCESSES] else None
 
 
@@ -254,9 +271,11 @@ def of_cluster(cluster: Any) -> dict[str, int] | None:
 
 def collect(cluster: Any, test_directory: Path) -> None:
     """Makes the nodes and the harness's clients count from their next start, and saves the counts when the cluster stops."""
+
     def save() -> None:
         if counts := of_cluster(cluster):
             (test_directory / SAVED).write_text(json.dumps(counts) + "\n", encoding="utf-8")
+
     variables = create_counters(cluster.directory)
     for node in cluster.all_nodes:
         node.environment |= variables

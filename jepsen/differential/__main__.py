@@ -64,7 +64,9 @@ def search(seeds: range, steps: int) -> int:
 
 def main() -> int:
     parser = Parser(prog=COMMAND, description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--seeds", type=seed_range, default="1..20", metavar="A..B", help="run these seeds (default: 1..20)")
+    parser.add_argument(
+        "--seeds", type=seed_range, default="1..20", metavar="A..B", help="run these seeds (default: 1..20)"
+    )
     parser.add_argument("--steps", type=int, default=300, metavar="N", help="random calls per seed (default: 300)")
     options = parser.parse_args()
     if options.steps < 1:

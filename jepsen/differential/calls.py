@@ -15,9 +15,17 @@ Address = tuple[str, int]
 DEADLINE_EXCEEDED, UNAVAILABLE = 4, 14
 ALL_KEYS = {"key": b"\0", "range_end": b"\0"}
 UNUSED_KEY = {"key": b"unused"}
-ROUTES = {"Range": "kv/range", "Put": "kv/put", "DeleteRange": "kv/deleterange", "Txn": "kv/txn", "Compact": "kv/compaction",
-          "LeaseGrant": "lease/grant", "LeaseRevoke": "lease/revoke", "LeaseTimeToLive": "lease/timetolive",
-          "LeaseLeases": "lease/leases"}
+ROUTES = {
+    "Range": "kv/range",
+    "Put": "kv/put",
+    "DeleteRange": "kv/deleterange",
+    "Txn": "kv/txn",
+    "Compact": "kv/compaction",
+    "LeaseGrant": "lease/grant",
+    "LeaseRevoke": "lease/revoke",
+    "LeaseTimeToLive": "lease/timetolive",
+    "LeaseLeases": "lease/leases",
+}
 
 
 class Failure(NamedTuple):
@@ -40,7 +48,7 @@ def revision_of(reply: Reply) -> int:
 def operations(txn: Fields, depth: int = 0) -> Iterator[tuple[str, Fields, int]]:
     """Yields the kind, the request and the nesting depth of each operation in all branches."""
     for operation in txn.get("success", []) + txn.get("failure", []):
-        (kind, request), = operation.items()
+        ((kind, request),) = operation.items()
         yield from operations(request, depth + 1) if kind == "request_txn" else [(kind, request, depth)]
 
 
@@ -59,8 +67,12 @@ def from_json(kind: str, value: Any) -> Any:
     if kind not in SCHEMA.messages:
         return unb64(value) if kind == "bytes" else int(value) if kind.endswith("int64") else value
     fields = SCHEMA.messages[kind]
-    return {name: [from_json(fields[name].kind, item) for item in one] if fields[name].repeated
-            else from_json(fields[name].kind, one) for name, one in value.items()}
+    return {
+        name: [from_json(fields[name].kind, item) for item in one]
+        if fields[name].repeated
+        else from_json(fields[name].kind, one)
+        for name, one in value.items()
+    }
 
 
 def stream_range(client: GrpcClient, request: Fields) -> Fields:
@@ -83,7 +95,9 @@ class Endpoint:
                 reply = JsonClient(self.address).call(ROUTES[method], **json.loads(json.dumps(request, default=b64)))
                 return from_json(f"{MESSAGE_NAMES.get(method, method)}Response", reply)
             self._client = self._client or GrpcClient(self.address, metadata=self._metadata)
-            return stream_range(self._client, request) if method == "RangeStream" else self._client.call(method, **request)
+            return (
+                stream_range(self._client, request) if method == "RangeStream" else self._client.call(method, **request)
+            )
         except GrpcError as error:
             if "grpc-status" in error.metadata:
                 return Failure(error.code, error.message)

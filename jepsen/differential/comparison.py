@@ -26,7 +26,9 @@ class Difference(Exception):
     """Quorate did something that etcd does not. The stores may now hold different data, so the seed ends."""
 
     def __init__(self, summary: str, **details: Any) -> None:
-        super().__init__("\n".join([summary, *(f"  {name}: {SHORT.repr(value)[:3000]}" for name, value in details.items())]))
+        super().__init__(
+            "\n".join([summary, *(f"  {name}: {SHORT.repr(value)[:3000]}" for name, value in details.items())])
+        )
 
 
 class Inconclusive(Exception):
@@ -40,7 +42,9 @@ def normalized(value: Any, name: str = "") -> Any:
         return sorted(items, key=repr) if name in ("keys", "leases") else items
     if not isinstance(value, dict):
         return value
-    fields = {field: normalized(item, field) for field, item in value.items() if name != "header" or field == "revision"}
+    fields = {
+        field: normalized(item, field) for field, item in value.items() if name != "header" or field == "revision"
+    }
     if fields.get("grantedTTL", 0) > 0 and 0 <= fields["grantedTTL"] - fields.get("TTL", 0) < TTL_SLACK:
         fields.pop("TTL", None)
     return {field: item for field, item in fields.items() if item or field.startswith("response_")}
@@ -53,8 +57,13 @@ def without_ties(request: Fields, reply: Fields) -> Fields:
         responses = reply.get("responses", [])
         if len(responses) != len(branch):
             return reply
-        return {**reply, "responses": [{kind: without_ties(next(iter(operation.values())), part) for kind, part in one.items()}
-                                       for operation, one in zip(branch, responses)]}
+        return {
+            **reply,
+            "responses": [
+                {kind: without_ties(next(iter(operation.values())), part) for kind, part in one.items()}
+                for operation, one in zip(branch, responses)
+            ],
+        }
     if request.get("sort_target") not in SORT_FIELDS:
         return reply
     field, records = SORT_FIELDS[request["sort_target"]], reply.get("kvs", [])
@@ -64,9 +73,14 @@ def without_ties(request: Fields, reply: Fields) -> Fields:
 
 
 def may_be_documented_duplicate(request: Fields, ours: Reply) -> bool:
-    return (isinstance(ours, Failure) and ours.message == "etcdserver: duplicate key given in txn request"
-            and any(kind == "request_delete_range" and (depth > 0 or part.get("range_end") == b"\0")
-                    for kind, part, depth in operations(request)))
+    return (
+        isinstance(ours, Failure)
+        and ours.message == "etcdserver: duplicate key given in txn request"
+        and any(
+            kind == "request_delete_range" and (depth > 0 or part.get("range_end") == b"\0")
+            for kind, part, depth in operations(request)
+        )
+    )
 
 
 def compare_replies(method: str, request: Fields, ours: Reply, theirs: Reply) -> Documented | None:
@@ -74,7 +88,11 @@ def compare_replies(method: str, request: Fields, ours: Reply, theirs: Reply) ->
     ours, theirs = normalized(ours), normalized(theirs)
     if ours == theirs:
         return None
-    if isinstance(ours, dict) and isinstance(theirs, dict) and without_ties(request, ours) == without_ties(request, theirs):
+    if (
+        isinstance(ours, dict)
+        and isinstance(theirs, dict)
+        and without_ties(request, ours) == without_ties(request, theirs)
+    ):
         return Documented.TIES
     raise Difference(f"the replies to {method} differ", request=request, quorate=ours, etcd=theirs)
 
@@ -83,5 +101,9 @@ def compare_events(request: Fields, ours: list[Fields], theirs: list[Fields]) ->
     ours, theirs = normalized(ours), normalized(theirs)
     if ours != theirs:
         first = next((n for n, (a, b) in enumerate(zip(ours, theirs)) if a != b), min(len(ours), len(theirs)))
-        raise Difference(f"the events of a watch differ after {first} equal ones", request=request,
-                         quorate=ours[first:first + 2], etcd=theirs[first:first + 2])
+        raise Difference(
+            f"the events of a watch differ after {first} equal ones",
+            request=request,
+            quorate=ours[first : first + 2],
+            etcd=theirs[first : first + 2],
+        )

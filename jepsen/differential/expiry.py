@@ -16,8 +16,10 @@ TTL = 2  # seconds, the shortest that both stores grant
 def attach_keys(pair: Pair, keys: list[bytes]) -> None:
     """The last key leaves the lease again, and must survive it."""
     pair.call("LeaseGrant", {"ID": LEASE, "TTL": TTL})
-    pair.call("Txn", {"success": [{"request_put": {"key": key, "value": b"leased", "lease": LEASE}} for key in keys],
-                      "failure": []})
+    pair.call(
+        "Txn",
+        {"success": [{"request_put": {"key": key, "value": b"leased", "lease": LEASE}} for key in keys], "failure": []},
+    )
     pair.call("Put", {"key": keys[-1]})
 
 

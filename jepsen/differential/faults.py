@@ -6,7 +6,14 @@ import threading
 from cluster import Node
 from differential.pair import Pair
 
-KINDS = ("leader partitions", "follower pauses", "leader kills", "follower partitions", "leader stops", "follower kills")
+KINDS = (
+    "leader partitions",
+    "follower pauses",
+    "leader kills",
+    "follower partitions",
+    "leader stops",
+    "follower kills",
+)
 
 
 class Faults:

@@ -9,9 +9,14 @@ KEY: Fields = {"key": b"first"}
 READ: Fields = {**ALL_KEYS, "revision": 1}
 NEGATIVE_READ = {"request_range": {**KEY, "revision": -2}}
 CALLS: list[tuple[str, Fields]] = [
-    ("Range", READ), ("Range", {**KEY, "revision": 1}),
-    ("Txn", {"success": [NEGATIVE_READ]}), ("Txn", {"success": [{"request_put": KEY}, NEGATIVE_READ]}), ("Range", KEY),
-    *(("Compact", {"revision": revision}) for revision in (-1, 0, 1, 1, 0)), ("Range", READ)]
+    ("Range", READ),
+    ("Range", {**KEY, "revision": 1}),
+    ("Txn", {"success": [NEGATIVE_READ]}),
+    ("Txn", {"success": [{"request_put": KEY}, NEGATIVE_READ]}),
+    ("Range", KEY),
+    *(("Compact", {"revision": revision}) for revision in (-1, 0, 1, 1, 0)),
+    ("Range", READ),
+]
 
 
 def observe(endpoint: Endpoint, is_quorate: bool) -> list[object]:
@@ -25,8 +30,11 @@ def observe(endpoint: Endpoint, is_quorate: bool) -> list[object]:
         stream.catch_up(deleted)
     finally:
         stream.disconnect()
-    return [*(reply if isinstance(reply, Failure) else reply.get("count", 0) for reply in replies),
-            stream.watches[1].end, *((event.type, event.kv.key, event.kv.value) for event in stream.watches[1].events)]
+    return [
+        *(reply if isinstance(reply, Failure) else reply.get("count", 0) for reply in replies),
+        stream.watches[1].end,
+        *((event.type, event.kv.key, event.kv.value) for event in stream.watches[1].events),
+    ]
 
 
 def compare_first_revision(stores: Stores) -> None:

@@ -4,7 +4,7 @@ import bisect
 import random
 from typing import Any
 
-FUTURE = 10 ** 9  # a revision that neither store reaches
+FUTURE = 10**9  # a revision that neither store reaches
 
 
 class Revisions:
@@ -49,4 +49,8 @@ class Revisions:
         if not name.endswith("revision") or not value:
             return value
         revision = bisect.bisect_right(self.indexes, value) - 1
-        return revision if name == "revision" or self.indexes[revision] == value else f"index {value}, which changed nothing"
+        return (
+            revision
+            if name == "revision" or self.indexes[revision] == value
+            else f"index {value}, which changed nothing"
+        )

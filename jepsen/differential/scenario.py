@@ -30,7 +30,7 @@ class Scenario:
     def run(self, steps: int) -> None:
         self._watches.add({**ALL_KEYS, "prev_kv": True})
         for start in range(0, len(BULK_KEYS) if self._bulk else 0, 100):
-            puts = [{"request_put": {"key": key, "value": key[-1:]}} for key in BULK_KEYS[start:start + 100]]
+            puts = [{"request_put": {"key": key, "value": key[-1:]}} for key in BULK_KEYS[start : start + 100]]
             self._pair.call("Txn", {"success": puts, "failure": []})
         for step in range(steps):
             try:
@@ -80,7 +80,9 @@ class Scenario:
             self._watches.compare()
         self._pair.call(method, request)
         if 0.6 < choice <= 0.8:
-            self._pair.call("RangeStream", {name: value for name, value in read.items() if not name.startswith(NOT_STREAMED)})
+            self._pair.call(
+                "RangeStream", {name: value for name, value in read.items() if not name.startswith(NOT_STREAMED)}
+            )
         if choice > 0.8 and self._faults.isolated:
             self._pair.read_at_faulty_node(self._faults.isolated, read)
 

@@ -17,7 +17,9 @@ from perf.peers import Etcd
 OLDEST_ETCD = (3, 5)
 PATIENCE = 30  # seconds for anything that must happen eventually
 # Small enough that a paused follower needs a snapshot, and that watches continue from history.
-SMALL_BUFFERS = "--log-retain 0 --log-max 256KiB --segment-bytes 64KiB --memtable-bytes 256KiB --watch-bytes 256KiB".split()
+SMALL_BUFFERS = (
+    "--log-retain 0 --log-max 256KiB --segment-bytes 64KiB --memtable-bytes 256KiB --watch-bytes 256KiB".split()
+)
 
 
 def why_unavailable() -> str | None:
@@ -74,8 +76,10 @@ class Stores:
 
     def lease_ids(self) -> tuple[set[int], set[int]]:
         """Returns those of Quorate and those of etcd."""
-        ours, theirs = ({lease["ID"] for lease in ask("LeaseLeases", {}).get("leases", [])}
-                        for ask in (self.ask_quorate, self.ask_etcd))
+        ours, theirs = (
+            {lease["ID"] for lease in ask("LeaseLeases", {}).get("leases", [])}
+            for ask in (self.ask_quorate, self.ask_etcd)
+        )
         return ours, theirs
 
     def close(self) -> None:

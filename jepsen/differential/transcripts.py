@@ -21,8 +21,12 @@ from etcd_client.chunks import ChunkError, check_snapshot_chunks
 
 Responses = Iterator[Fields]
 
-ROUTES = {"Watch": "watch", "LeaseKeepAlive": "lease/keepalive", "Observe": "election/observe",
-          "Snapshot": "maintenance/snapshot"}
+ROUTES = {
+    "Watch": "watch",
+    "LeaseKeepAlive": "lease/keepalive",
+    "Observe": "election/observe",
+    "Snapshot": "maintenance/snapshot",
+}
 KEYS: Fields = {"key": b"k/", "range_end": b"k0"}
 
 
@@ -46,9 +50,14 @@ class Session:
         if self._as_json:
             # Over HTTP/1.1, etcd sometimes loses the requests after the first 512 bytes, so the body must stay shorter.
             body = "".join(json.dumps(request, default=b64, separators=(",", ":")) for request in requests)
-            lines = self._cleanup.enter_context(contextlib.closing(JsonClient(self._address).stream(ROUTES[method], body)))
+            lines = self._cleanup.enter_context(
+                contextlib.closing(JsonClient(self._address).stream(ROUTES[method], body))
+            )
             kind = f"{MESSAGE_NAMES.get(method, method)}Response"
-            return (from_json(kind, line["result"]) if "result" in line else line for line in map(json.loads, lines.response))
+            return (
+                from_json(kind, line["result"]) if "result" in line else line
+                for line in map(json.loads, lines.response)
+            )
         stream = self.client.stream(method)
         for request in requests:
             stream.send(**request)
@@ -77,8 +86,18 @@ def cancel(watch_id: int) -> Fields:
 def watch_requests(session: Session) -> Responses:
     """Only the cancellations of unknown watches and the empty request have no response."""
     requests: list[Fields] = [
-        create(watch_id=1), create(), create(), create(watch_id=2), create(range_end=b"a"), create(key=b""),
-        cancel(1), cancel(1), cancel(9), {}, create(watch_id=1)]
+        create(watch_id=1),
+        create(),
+        create(),
+        create(watch_id=2),
+        create(range_end=b"a"),
+        create(key=b""),
+        cancel(1),
+        cancel(1),
+        cancel(9),
+        {},
+        create(watch_id=1),
+    ]
     yield from itertools.islice(session.open("Watch", *requests), len(requests) - 3)
 
 
@@ -160,8 +179,11 @@ def health(session: Session) -> Responses:
 
 
 # Each script, and whether it uses JSON.
-SCRIPTS = [*itertools.product((snapshot, keep_alive, observe, watch_requests, watch_events, watch_fragments), (False, True)),
-           (health, False), (watch_compaction, False)]
+SCRIPTS = [
+    *itertools.product((snapshot, keep_alive, observe, watch_requests, watch_events, watch_fragments), (False, True)),
+    (health, False),
+    (watch_compaction, False),
+]
 
 
 def compare_script(script: Callable[[Session], Responses], as_json: bool, quorate: Address, etcd: Address) -> int:
@@ -169,7 +191,9 @@ def compare_script(script: Callable[[Session], Responses], as_json: bool, quorat
     try:
         with contextlib.ExitStack() as cleanup:
             sessions = [Session(address, as_json, cleanup) for address in (quorate, etcd)]
-            for ours, theirs in itertools.zip_longest(*(map(session.comparable, script(session)) for session in sessions)):
+            for ours, theirs in itertools.zip_longest(
+                *(map(session.comparable, script(session)) for session in sessions)
+            ):
                 count += 1
                 if ours != theirs:
                     raise Difference(f"message {count} of {title} differs", quorate=ours, etcd=theirs)
@@ -181,4 +205,6 @@ def compare_script(script: Callable[[Session], Responses], as_json: bool, quorat
 def compare_transcripts() -> int:
     """Starts both stores. Returns the number of equal messages, or raises Difference."""
     with start_stores("etcd/", random.Random(), bug="", size=1) as stores:
-        return sum(compare_script(script, as_json, stores.nodes[1].address, stores.etcd.address) for script, as_json in SCRIPTS)
+        return sum(
+            compare_script(script, as_json, stores.nodes[1].address, stores.etcd.address) for script, as_json in SCRIPTS
+        )

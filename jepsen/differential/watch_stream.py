@@ -39,6 +39,7 @@ class WatchStream:
                 self._stream.send(cancel_request={"watch_id": watch_id})
             while not self.watches[watch_id].end:
                 self._receive()
+
         self._retrying(step)
 
     def catch_up(self, revision: int) -> None:
@@ -58,7 +59,9 @@ class WatchStream:
                 return step()
             except (OSError, GrpcError) as error:
                 if isinstance(error, TimeoutError) or getattr(error, "code", UNAVAILABLE) != UNAVAILABLE:
-                    raise Difference("a watch stream stalls or fails", of_quorate=self._is_quorate, error=str(error)) from error
+                    raise Difference(
+                        "a watch stream stalls or fails", of_quorate=self._is_quorate, error=str(error)
+                    ) from error
                 self.disconnect()
 
     def _connect(self) -> None:
@@ -75,7 +78,9 @@ class WatchStream:
         self._stream.send(create_request={**request, "watch_id": watch_id})
         while not (reply := self._receive()).created:
             pass
-        watch = self.watches.setdefault(watch_id, Watch(request, request.get("start_revision") or reply.header.revision + 1))
+        watch = self.watches.setdefault(
+            watch_id, Watch(request, request.get("start_revision") or reply.header.revision + 1)
+        )
         if reply.canceled:
             watch.end = {"rejected": reply.cancel_reason}
 
@@ -111,7 +116,9 @@ class WatchStream:
         if reply.created or reply.fragment:
             return reply
         events, self._fragments = [event for part in (*self._fragments, reply) for event in part.events], []
-        watches = [watch for watch_id, watch in self._open_watches().items() if reply.watch_id in (watch_id, ALL_WATCHES)]
+        watches = [
+            watch for watch_id, watch in self._open_watches().items() if reply.watch_id in (watch_id, ALL_WATCHES)
+        ]
         if events and not watches:
             raise Difference("a watch has events after its end", of_quorate=self._is_quorate, reply=reply)
         for watch in watches:
@@ -130,9 +137,11 @@ class WatchStream:
             "has an incomplete header": reply.header.cluster_id and reply.header.member_id and reply.header.raft_term,
             "precedes the creation of its watch": watch or reply.created or reply.watch_id == ALL_WATCHES,
             "has events that clients ignore": not reply.events or (watch and not reply.created and not reply.canceled),
-            "is an unexpected fragment": not reply.fragment or (reply.events and watch and watch.request.get("fragment")),
+            "is an unexpected fragment": not reply.fragment
+            or (reply.events and watch and watch.request.get("fragment")),
             "interrupts fragments": reply.watch_id == first.watch_id,
-            "differs from its first fragment": reply.canceled or reply.header.revision == first.header.revision}
+            "differs from its first fragment": reply.canceled or reply.header.revision == first.header.revision,
+        }
         if broken := [fault for fault, holds in rules.items() if not holds]:
             raise Difference(f"a watch response {broken[0]}", of_quorate=self._is_quorate, reply=reply)
 
@@ -140,7 +149,12 @@ class WatchStream:
         revisions = [event.kv.mod_revision for event in events]
         sequence = [watch.next_revision, *revisions, header] if events else [watch.next_revision, header + 1]
         if self._is_quorate and sequence != sorted(sequence):
-            raise Difference("events or progress are repeated or out of order", request=watch.request,
-                             expected_from=watch.next_revision, events=revisions, header=header)
+            raise Difference(
+                "events or progress are repeated or out of order",
+                request=watch.request,
+                expected_from=watch.next_revision,
+                events=revisions,
+                header=header,
+            )
         watch.events += events
         watch.next_revision = max(watch.next_revision, (revisions[-1] if events else header) + 1)

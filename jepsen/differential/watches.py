@@ -17,7 +17,9 @@ class Watches:
     def __init__(self, pair: Pair, prefix: str) -> None:
         self._pair, self._stores, self._longest_key = pair, pair.stores, MAX_KEY_BYTES - len(prefix)
         self._theirs = WatchStream(lambda: pair.stores.etcd.address, is_quorate=False)
-        self._ours = {node: WatchStream(functools.partial(self._address, node), is_quorate=True) for node in pair.stores.nodes}
+        self._ours = {
+            node: WatchStream(functools.partial(self._address, node), is_quorate=True) for node in pair.stores.nodes
+        }
         self._open: dict[int, WatchStream] = {}  # Quorate's stream for each watch ID
         self._ids = itertools.count(1)
 
@@ -51,8 +53,12 @@ class Watches:
         for watch_id, stream in list(self._open.items()):
             ours, theirs = stream.watches[watch_id], self._theirs.watches[watch_id]
             if revisions.to_etcd(ours.end) != theirs.end:
-                raise Difference("a watch ends differently", request=theirs.request, quorate=revisions.to_etcd(ours.end),
-                                 etcd=theirs.end)
+                raise Difference(
+                    "a watch ends differently",
+                    request=theirs.request,
+                    quorate=revisions.to_etcd(ours.end),
+                    etcd=theirs.end,
+                )
             compare_events(theirs.request, revisions.to_etcd(ours.events), list(theirs.events))
             self._pair.counts["events"] += len(theirs.events)
             ours.events, theirs.events = [], []

@@ -5,7 +5,17 @@ import time
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, NamedTuple
 
-from differential.calls import UNUSED_KEY, Address, Endpoint, Failure, Fields, Reply, is_unavailable, may_write, revision_of
+from differential.calls import (
+    UNUSED_KEY,
+    Address,
+    Endpoint,
+    Failure,
+    Fields,
+    Reply,
+    is_unavailable,
+    may_write,
+    revision_of,
+)
 from differential.comparison import Difference, Inconclusive
 from differential.generator import Generator
 from differential.pair import MARKER, Pair
@@ -27,14 +37,19 @@ class Completed(NamedTuple):
 
 def serial_order(calls: list[Completed], earlier: int) -> list[Completed]:
     """Orders the calls by revision, with each write before the reads that see it. The order must agree with real time."""
-    ordered = sorted(calls, key=lambda call: (revision_of(call.reply), not may_write(call.method, call.request), call.began))
+    ordered = sorted(
+        calls, key=lambda call: (revision_of(call.reply), not may_write(call.method, call.request), call.began)
+    )
     last_began, last_revision = float("-inf"), earlier
     for call in ordered:
         if isinstance(call.reply, Failure):
             continue
         if call.ended < last_began or revision_of(call.reply) < last_revision:
-            raise Difference("the revisions of concurrent calls contradict their order in time", request=call.request,
-                             quorate=call.reply)
+            raise Difference(
+                "the revisions of concurrent calls contradict their order in time",
+                request=call.request,
+                quorate=call.reply,
+            )
         last_began, last_revision = max(last_began, call.began), revision_of(call.reply)
     return ordered
 
@@ -49,8 +64,11 @@ def without_omitted(value: Any) -> Any:
 
 def compare_and_swap(version: int) -> Fields:
     read = {"request_range": {"key": CONTENDED}}
-    return {"compare": [{"key": CONTENDED, "target": "VERSION", "result": "EQUAL", "version": version}],
-            "success": [{"request_put": {"key": CONTENDED, "value": b"%d" % version}}, read], "failure": [read]}
+    return {
+        "compare": [{"key": CONTENDED, "target": "VERSION", "result": "EQUAL", "version": version}],
+        "success": [{"request_put": {"key": CONTENDED, "value": b"%d" % version}}, read],
+        "failure": [read],
+    }
 
 
 def call_with_outcome(endpoint: Endpoint, method: str, request: Fields) -> Reply:
@@ -68,6 +86,7 @@ def run_writer(address: Address, planned: list[tuple[str, Fields, Fields]]) -> l
     """Sends the planned calls, each followed by a compare-and-swap of the key for which all writers compete."""
     completed, version = [], 0
     with contextlib.closing(Endpoint(address)) as endpoint:
+
         def send(method: str, request: Fields, converted: Fields) -> Reply:
             began = time.monotonic()
             reply = call_with_outcome(endpoint, method, converted)

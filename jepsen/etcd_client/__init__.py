@@ -4,7 +4,18 @@ from etcd_client.calls import GrpcClient, GrpcError, Stream
 from etcd_client.gateway import JsonClient, JsonError, JsonStream, b64, unb64
 from proto_schema import Message
 
-__all__ = ["GrpcClient", "GrpcError", "JsonClient", "JsonError", "JsonStream", "Message", "Stream", "b64", "prefix_end", "unb64"]
+__all__ = [
+    "GrpcClient",
+    "GrpcError",
+    "JsonClient",
+    "JsonError",
+    "JsonStream",
+    "Message",
+    "Stream",
+    "b64",
+    "prefix_end",
+    "unb64",
+]
 
 
 def prefix_end(prefix: str) -> bytes:

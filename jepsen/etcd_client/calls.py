@@ -25,8 +25,12 @@ SERVICES = {
     "v3electionpb.Election": "Campaign Proclaim Leader Observe Resign",
 }
 PATHS = {method: f"/{service}/{method}" for service, methods in SERVICES.items() for method in methods.split()}
-MESSAGE_NAMES = {"Compact": "Compaction", "Observe": "Leader", "Check": "HealthCheck",
-                 **{method: f"Auth{method}" for method in f"{USER_METHODS} {ROLE_METHODS}".split()}}
+MESSAGE_NAMES = {
+    "Compact": "Compaction",
+    "Observe": "Leader",
+    "Check": "HealthCheck",
+    **{method: f"Auth{method}" for method in f"{USER_METHODS} {ROLE_METHODS}".split()},
+}
 GRPC_ONLY = {"RangeStream"}
 UNKNOWN = 2
 
@@ -72,7 +76,9 @@ class Stream:
 
     def receive(self, timeout: float | None = None) -> Message:
         """Raises GrpcError if the call has failed, EOFError if it has ended well, and TimeoutError, which may be retried."""
-        self._connection.wait(lambda: self._message_end() or self._state.ended, self._timeout if timeout is None else timeout)
+        self._connection.wait(
+            lambda: self._message_end() or self._state.ended, self._timeout if timeout is None else timeout
+        )
         end = self._message_end()
         if not end:
             self.finish()
@@ -91,7 +97,9 @@ class Stream:
         """Waits for the end of the call, and raises GrpcError unless its status is OK."""
         self._connection.wait(lambda: self._state.ended, self._timeout)
         if "grpc-status" not in self.metadata:
-            raise GrpcError(UNKNOWN, f"no status; HTTP {self.metadata.get(':status')}, reset {self._state.reset}", self.metadata)
+            raise GrpcError(
+                UNKNOWN, f"no status; HTTP {self.metadata.get(':status')}, reset {self._state.reset}", self.metadata
+            )
         if code := int(self.metadata["grpc-status"]):
             raise GrpcError(code, urllib.parse.unquote(self.metadata.get("grpc-message", "")), self.metadata)
 
@@ -108,12 +116,24 @@ class Stream:
 class GrpcClient:
     """One connection, for one thread. Several calls may be open at once. `tls` must offer "h2" with ALPN."""
 
-    def __init__(self, address: tuple[str, int], tls: ssl.SSLContext | None = None, timeout: float = 30,
-                 metadata: Mapping[str, str] | None = None, window: int = 1 << 20) -> None:
+    def __init__(
+        self,
+        address: tuple[str, int],
+        tls: ssl.SSLContext | None = None,
+        timeout: float = 30,
+        metadata: Mapping[str, str] | None = None,
+        window: int = 1 << 20,
+    ) -> None:
         self.connection = Connection(address, tls, timeout, window)
         self.timeout = timeout
-        self.metadata = {":method": "POST", ":scheme": "https" if tls else "http", ":authority": f"{address[0]}:{address[1]}",
-                         "content-type": "application/grpc", "te": "trailers", **(metadata or {})}
+        self.metadata = {
+            ":method": "POST",
+            ":scheme": "https" if tls else "http",
+            ":authority": f"{address[0]}:{address[1]}",
+            "content-type": "application/grpc",
+            "te": "trailers",
+            **(metadata or {}),
+        }
 
     def stream(self, method: str, metadata: Mapping[str, str] | None = None) -> Stream:
         """Opens a call. `method` may also be a complete path."""

@@ -47,20 +47,30 @@ class JsonClient:
     def __init__(self, address: tuple[str, int], tls: ssl.SSLContext | None = None, timeout: float = 30) -> None:
         self.address, self.tls, self.timeout = address, tls, timeout
 
-    def stream(self, path: str, body: Any = None, headers: Mapping[str, str] | None = None, method: str = "POST") -> JsonStream:
+    def stream(
+        self, path: str, body: Any = None, headers: Mapping[str, str] | None = None, method: str = "POST"
+    ) -> JsonStream:
         """`body` is a dictionary, or the exact text or bytes."""
-        connection = (http.client.HTTPSConnection(*self.address, timeout=self.timeout, context=self.tls) if self.tls
-                      else http.client.HTTPConnection(*self.address, timeout=self.timeout))
+        connection = (
+            http.client.HTTPSConnection(*self.address, timeout=self.timeout, context=self.tls)
+            if self.tls
+            else http.client.HTTPConnection(*self.address, timeout=self.timeout)
+        )
         try:
-            connection.request(method, path if path.startswith("/") else f"/v3/{path}",
-                               json.dumps(body) if isinstance(body, dict) else body, dict(headers or {}))
+            connection.request(
+                method,
+                path if path.startswith("/") else f"/v3/{path}",
+                json.dumps(body) if isinstance(body, dict) else body,
+                dict(headers or {}),
+            )
             return JsonStream(connection)
         except BaseException:
             connection.close()
             raise
 
-    def request(self, path: str, body: Any = None, headers: Mapping[str, str] | None = None,
-                method: str = "POST") -> tuple[int, http.client.HTTPMessage, bytes]:
+    def request(
+        self, path: str, body: Any = None, headers: Mapping[str, str] | None = None, method: str = "POST"
+    ) -> tuple[int, http.client.HTTPMessage, bytes]:
         """Returns the status, the headers and the body."""
         stream = self.stream(path, body, headers, method)
         try:

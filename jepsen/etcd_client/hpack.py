@@ -12,8 +12,13 @@ FINAL, EMIT = 1, 2
 
 
 class Header(ctypes.Structure):
-    _fields_ = [("name", ctypes.c_void_p), ("value", ctypes.c_void_p), ("name_bytes", ctypes.c_size_t),
-                ("value_bytes", ctypes.c_size_t), ("flags", ctypes.c_uint8)]
+    _fields_ = [
+        ("name", ctypes.c_void_p),
+        ("value", ctypes.c_void_p),
+        ("name_bytes", ctypes.c_size_t),
+        ("value_bytes", ctypes.c_size_t),
+        ("flags", ctypes.c_uint8),
+    ]
 
 
 @functools.cache
@@ -25,8 +30,10 @@ def _library() -> Any:
 
 def encode(headers: Iterable[tuple[str, str]]) -> bytes:
     """Writes literals without compression."""
+
     def literal(text: bytes) -> bytes:
         return (bytes([len(text)]) if len(text) < 127 else b"\x7f" + varint(len(text) - 127)) + text
+
     return b"".join(b"\0" + literal(name.encode()) + literal(value.encode()) for name, value in headers)
 
 
@@ -42,8 +49,9 @@ class Decoder:
         headers = {}
         while True:
             header, flags = Header(), ctypes.c_int()
-            used = _library().nghttp2_hd_inflate_hd2(self._inflater, ctypes.byref(header), ctypes.byref(flags), block,
-                                                     ctypes.c_size_t(len(block)), 1)
+            used = _library().nghttp2_hd_inflate_hd2(
+                self._inflater, ctypes.byref(header), ctypes.byref(flags), block, ctypes.c_size_t(len(block)), 1
+            )
             if used < 0:
                 raise ConnectionError("the server sent an invalid header block")
             if flags.value & EMIT:

@@ -47,16 +47,27 @@ class Connection:
         self._decoder = hpack.Decoder()
         self._receive_window = window
         self._unacknowledged: dict[int, int] = {}
-        self._write(PREFACE + frame(SETTINGS, 0, 0, struct.pack(">HI", INITIAL_WINDOW_SIZE, window))
-                    + frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", window)))
+        self._write(
+            PREFACE
+            + frame(SETTINGS, 0, 0, struct.pack(">HI", INITIAL_WINDOW_SIZE, window))
+            + frame(WINDOW_UPDATE, 0, 0, struct.pack(">I", window))
+        )
 
     def open(self, headers: Iterable[tuple[str, str]]) -> StreamState:
         stream = self._streams[self._next_id] = StreamState(self._next_id, self._initial_window)
         self._next_id += 2
         block = hpack.encode(headers)
-        self._write(b"".join(frame(CONTINUATION if start else HEADERS, END_HEADERS * (start + MAX_FRAME_BYTES >= len(block)),
-                                   stream.id, block[start:start + MAX_FRAME_BYTES])
-                             for start in range(0, len(block), MAX_FRAME_BYTES)))
+        self._write(
+            b"".join(
+                frame(
+                    CONTINUATION if start else HEADERS,
+                    END_HEADERS * (start + MAX_FRAME_BYTES >= len(block)),
+                    stream.id,
+                    block[start : start + MAX_FRAME_BYTES],
+                )
+                for start in range(0, len(block), MAX_FRAME_BYTES)
+            )
+        )
         return stream
 
     def send(self, stream: StreamState, data: bytes, end: bool, timeout: float) -> None:
@@ -66,7 +77,7 @@ class Connection:
             size = max(0, min(len(data) - start, MAX_FRAME_BYTES, self._window, stream.window))
             last = start + size == len(data)
             if size or last:
-                self._write(frame(DATA, END_STREAM * (end and last), stream.id, data[start:start + size]))
+                self._write(frame(DATA, END_STREAM * (end and last), stream.id, data[start : start + size]))
                 self._window -= size
                 stream.window -= size
                 start += size

@@ -25,7 +25,9 @@ class Snapshot:
             raise ValueError("the snapshot has a wrong trailer")
         self.data = data
         self._page_size, root = struct.unpack_from("<I4xQ", data, 24)
-        self.buckets = {name.decode(): dict(self._rows(int.from_bytes(value[:8], "little"))) for name, value in self._rows(root)}
+        self.buckets = {
+            name.decode(): dict(self._rows(int.from_bytes(value[:8], "little"))) for name, value in self._rows(root)
+        }
         self.revision = int.from_bytes(self.buckets["meta"][b"finishedCompactRev"][:8], "big")
 
     def messages(self, bucket: str, name: str) -> list[Message]:
@@ -44,4 +46,4 @@ class Snapshot:
             else:
                 offset, key_size, value_size = struct.unpack_from("<4xIII", self.data, element)
                 value = element + offset + key_size
-                yield self.data[element + offset:value], self.data[value:value + value_size]
+                yield self.data[element + offset : value], self.data[value : value + value_size]

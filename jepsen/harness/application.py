@@ -27,8 +27,13 @@ class Application:
 
     def __enter__(self) -> "Application":
         with open(self._journal, "wb") as journal, open(self._log, "wb") as log:
-            self._process = spawn([*DIE_WITH_PARENT, BIN / self._program], stdin=subprocess.PIPE, stdout=journal, stderr=log,
-                                  env=os.environ | self.cluster.environment)
+            self._process = spawn(
+                [*DIE_WITH_PARENT, BIN / self._program],
+                stdin=subprocess.PIPE,
+                stdout=journal,
+                stderr=log,
+                env=os.environ | self.cluster.environment,
+            )
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -36,8 +41,11 @@ class Application:
             self._process.kill()
 
     def start(self) -> None:
-        common = {"origin_us": self.recording.origin_us, "seed": self.plan.seed,
-                  "sites": list(self.cluster.network.client_routes.values())}
+        common = {
+            "origin_us": self.recording.origin_us,
+            "seed": self.plan.seed,
+            "sites": list(self.cluster.network.client_routes.values()),
+        }
         self._process.stdin.write(json.dumps(common | self.settings()).encode() + b"\n")
         self._process.stdin.flush()
 

@@ -30,8 +30,11 @@ def stuck_members(cluster: Cluster) -> list[str]:
     excused, voters = stated_reasons(cluster), {node.id for node in cluster} - set(cluster.learners)
     if 2 * len(voters - set(excused)) <= len(voters):  # the others cannot advance without a majority
         return []
-    return [f"member {node.id} {problem}" for node in cluster
-            if node.id not in excused and (problem := _problem(node, before[node.id], committed))]
+    return [
+        f"member {node.id} {problem}"
+        for node in cluster
+        if node.id not in excused and (problem := _problem(node, before[node.id], committed))
+    ]
 
 
 def _problem(node: Node, before: dict[str, Any], committed: int) -> str:

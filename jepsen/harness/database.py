@@ -20,7 +20,16 @@ from processes import DIE_WITH_PARENT, ROOT, spawn
 
 KNOWN = ROOT / "jepsen" / "databases"
 CLIENTS = 8  # each runs its own client program
-FAULTS = ("kill-one", "kill-leader", "kill-minority", "kill-all", "kill-returning", "pause-one", "pause-leader", "pause-minority")
+FAULTS = (
+    "kill-one",
+    "kill-leader",
+    "kill-minority",
+    "kill-all",
+    "kill-returning",
+    "pause-one",
+    "pause-leader",
+    "pause-minority",
+)
 
 
 @dataclass(frozen=True)
@@ -28,10 +37,10 @@ class Database:
     """The contents of a database.json."""
 
     folder: Path
-    needs: tuple[str, ...]     # required programs
-    reads: tuple[str, ...]     # the client's kinds of reads, all checked for linearizability
+    needs: tuple[str, ...]  # required programs
+    reads: tuple[str, ...]  # the client's kinds of reads, all checked for linearizability
     networks: tuple[str, ...]  # the network backends that its nodes can use
-    one_port: bool             # peers and clients use the same port
+    one_port: bool  # peers and clients use the same port
 
     @property
     def name(self) -> str:
@@ -41,11 +50,14 @@ class Database:
     def unsupported_nemeses(self, names: list[str], network: str) -> dict[str, str]:
         """Returns {nemesis: the reason why it cannot be used with this database}."""
         from nemesis import REGISTRY  # pylint: disable=import-outside-toplevel
+
         reasons = {}
         for name in names:
             if REGISTRY[name].of == "network" and not REGISTRY[name].needs_quorate:
                 if network not in self.networks:
-                    reasons[name] = f"links of {self.folder.name} can only be cut with --network {' or '.join(self.networks)}"
+                    reasons[
+                        name
+                    ] = f"links of {self.folder.name} can only be cut with --network {' or '.join(self.networks)}"
             elif name not in FAULTS:
                 reasons[name] = "it needs Quorate nodes"
         return reasons
@@ -61,11 +73,18 @@ def load(text: str) -> Database:
     """`text` is the path of a folder, or the name of one in jepsen/databases. Raises HarnessError."""
     folder = Path(text) if "/" in text else KNOWN / text
     if not (folder / "database.json").is_file():
-        raise HarnessError(f"{folder}/database.json does not exist" if "/" in text else unknown("database", text, known()), USAGE)
+        raise HarnessError(
+            f"{folder}/database.json does not exist" if "/" in text else unknown("database", text, known()), USAGE
+        )
     try:
         config = json.loads((folder / "database.json").read_text(encoding="utf-8"))
-        found = Database(folder.resolve(), tuple(config["needs"]), tuple(config["reads"]), tuple(config["networks"]),
-                         bool(config["one_port"]))
+        found = Database(
+            folder.resolve(),
+            tuple(config["needs"]),
+            tuple(config["reads"]),
+            tuple(config["networks"]),
+            bool(config["one_port"]),
+        )
     except (ValueError, KeyError, TypeError) as error:
         raise HarnessError(f"{folder}/database.json: {error!r} (see jepsen/databases/README.md)", USAGE) from None
     if missing := [program for program in found.needs if not shutil.which(program)]:
@@ -77,7 +96,9 @@ class Client:
     """Runs a database's client program, one operation at a time. Thread-safe. The program starts on demand, and restarts after
     it exits or times out. `enter` is a command prefix that runs it in a node's network namespace."""
 
-    def __init__(self, database: Database, nodes: str, timeout: float, enter: Sequence[str] = (), quiet: bool = False) -> None:
+    def __init__(
+        self, database: Database, nodes: str, timeout: float, enter: Sequence[str] = (), quiet: bool = False
+    ) -> None:
         self.database, self.nodes, self.timeout, self.enter = database, nodes, timeout, enter
         self.stderr = subprocess.DEVNULL if quiet else None
         self._process: subprocess.Popen[bytes] | None = None
@@ -106,8 +127,13 @@ class Client:
     def _ensure_started(self) -> "subprocess.Popen[bytes]":
         if self._process is None:
             environment = {**os.environ, "NODES": self.nodes, "TIMEOUT": str(self.timeout)}
-            self._process = spawn([*self.enter, *DIE_WITH_PARENT, str(self.database.folder / "client")], stdin=subprocess.PIPE,
-                                  stdout=subprocess.PIPE, stderr=self.stderr, env=environment)
+            self._process = spawn(
+                [*self.enter, *DIE_WITH_PARENT, str(self.database.folder / "client")],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                stderr=self.stderr,
+                env=environment,
+            )
         return self._process
 
     def _read_line(self, out: int) -> bytes:
@@ -152,16 +178,27 @@ class DatabaseNode(Node):  # type: ignore[misc]  # cluster.py has no types
         self.data_dir.mkdir(exist_ok=True)
         addresses = dict(member.split("=") for member in self.members.split(","))
         reached = addresses | {str(node): address for node, address in self.routes.items()}
-        self.environment |= {"NODE": str(self.id), "HOST": self.host, "PORT": str(self.client_port),
-                             "PEER_PORT": str(self.peer_port), "DATA": str(self.data_dir), "MEMBERS": self.members,
-                             "PEERS": ",".join(f"{node}={address}" for node, address in reached.items())}
+        self.environment |= {
+            "NODE": str(self.id),
+            "HOST": self.host,
+            "PORT": str(self.client_port),
+            "PEER_PORT": str(self.peer_port),
+            "DATA": str(self.data_dir),
+            "MEMBERS": self.members,
+            "PEERS": ",".join(f"{node}={address}" for node, address in reached.items()),
+        }
         super().start(bootstrap, excused, backup)
 
     def status(self) -> dict[str, Any] | None:
         """The status that the client program reports, such as {"role": "leader", "term": 3}, or None."""
         if self._status_client is None:
-            self._status_client = Client(self.database, f"{self.id}={self.endpoint}", 1,
-                                         self.namespace.enter if self.namespace else (), quiet=True)
+            self._status_client = Client(
+                self.database,
+                f"{self.id}={self.endpoint}",
+                1,
+                self.namespace.enter if self.namespace else (),
+                quiet=True,
+            )
         outcome = self._status_client.call({"f": "status", "node": self.id})
         result = outcome.get("result")
         return result if outcome["type"] == "ok" and isinstance(result, dict) else None
@@ -194,5 +231,7 @@ class DatabaseCluster(Cluster):  # type: ignore[misc]
     def leader_id(self) -> int | None:
         """The node that claims leadership in the highest term."""
         states = {node.id: node.status() for node in self.running() if not node.paused}
-        leading = [(state.get("term", 0), node) for node, state in states.items() if state and state.get("role") == "leader"]
+        leading = [
+            (state.get("term", 0), node) for node, state in states.items() if state and state.get("role") == "leader"
+        ]
         return max(leading)[1] if leading else None

@@ -7,16 +7,24 @@ from typing import Any, Callable
 from harness.database import Client, Database
 from harness.thread_driver import ThreadDriver
 
-KEYS = 5            # in use at a time
+KEYS = 5  # in use at a time
 WRITES_PER_KEY = 60  # then a new key replaces it, because short histories are faster to check
-READ_FRACTION = 0.6         # of all operations
+READ_FRACTION = 0.6  # of all operations
 
 
 class DatabaseDriver(ThreadDriver):
     """Each client is a thread with its own client program."""
 
-    def __init__(self, plan: Any, database: Database, nodes: str, history: str, origin_us: int, header: dict[str, Any],
-                 on_progress: Callable[[dict[str, int]], None]) -> None:
+    def __init__(
+        self,
+        plan: Any,
+        database: Database,
+        nodes: str,
+        history: str,
+        origin_us: int,
+        header: dict[str, Any],
+        on_progress: Callable[[dict[str, int]], None],
+    ) -> None:
         super().__init__(plan, history, origin_us, {"workload": "register", "model": "register", **header}, on_progress)
         self.database, self.nodes = database, nodes
         self._lock = threading.Lock()
@@ -27,7 +35,9 @@ class DatabaseDriver(ThreadDriver):
         client, process = Client(self.database, self.nodes, self.plan.timeout), next(self.client_numbers)
         client.call({"f": "status", "node": 1})  # starts the program
         for _ in self.turns(rng.random()):
-            if self._run_operation(client, process, rng) == "info":  # it may still take effect, so continue as a new client
+            if (
+                self._run_operation(client, process, rng) == "info"
+            ):  # it may still take effect, so continue as a new client
                 process = next(self.client_numbers)
         client.close()
 
@@ -41,7 +51,10 @@ class DatabaseDriver(ThreadDriver):
         if kind == "ok" and operation["f"] == "read":
             line["result"] = outcome.get("result")
         if kind != "ok":
-            line["error"] = {"code": "FAILED" if kind == "fail" else "NO_ANSWER", "detail": str(outcome.get("error", ""))}
+            line["error"] = {
+                "code": "FAILED" if kind == "fail" else "NO_ANSWER",
+                "detail": str(outcome.get("error", "")),
+            }
         self.record(line)
         return str(kind)
 

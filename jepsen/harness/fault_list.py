@@ -16,7 +16,9 @@ def parse(text: str, seed: int) -> list[Event]:
     for number, word in enumerate([] if text == NONE else text.split(",")):
         match = FAULT.fullmatch(word.strip())
         if not match or float(match[2]) >= float(match[3]):
-            raise HarnessError(f"invalid fault '{word}': give its start and end in seconds, as in kill-leader@2-3.5", USAGE)
+            raise HarnessError(
+                f"invalid fault '{word}': give its start and end in seconds, as in kill-leader@2-3.5", USAGE
+            )
         if match[1] not in REGISTRY:
             raise HarnessError(unknown("nemesis", match[1], REGISTRY), USAGE)
         events.append(Event(float(match[2]), float(match[3]), match[1], f"{seed}/{match[4] or number}"))
@@ -36,5 +38,7 @@ def check(events: list[Event], seconds: float) -> None:
             raise HarnessError(f"{event.name} would start after the end of the test: increase --time", USAGE)
         for lane in sorted(kind.lanes()):
             if (other := latest.get(lane)) and other.until > event.at:
-                raise HarnessError(f"{other.name} and {event.name} are faults of one kind, so they must not overlap", USAGE)
+                raise HarnessError(
+                    f"{other.name} and {event.name} are faults of one kind, so they must not overlap", USAGE
+                )
             latest[lane] = event

@@ -43,15 +43,28 @@ def read_back(cluster: Cluster, recording: Recording, control: str = "") -> Oper
     if control == "lose-write":
         lose_write(cluster, first_ok(written)["key"])
     if control == "stale-read":
-        record({**first_ok(operation for operation in known if operation["f"] == "read"), "invoked": recording.now_us()})
+        record(
+            {**first_ok(operation for operation in known if operation["f"] == "read"), "invoked": recording.now_us()}
+        )
     refused = []
     for node in cluster:
         for key, invoked, reply in read_all(node, keys, recording.now_us):
             if reply.ok:
-                record({"f": "read", "key": key, "level": "strong", "node": node.id, "invoked": invoked, **history_fields(reply)})
+                record(
+                    {
+                        "f": "read",
+                        "key": key,
+                        "level": "strong",
+                        "node": node.id,
+                        "invoked": invoked,
+                        **history_fields(reply),
+                    }
+                )
             else:
                 refused.append(f"{key} through node {node.id}: {reply.code.name}: {reply.message}")
-    return outcome.row("read-back", not refused, "; ".join(refused[:5]) or f"{len(keys)} keys through each node", len(keys))
+    return outcome.row(
+        "read-back", not refused, "; ".join(refused[:5]) or f"{len(keys)} keys through each node", len(keys)
+    )
 
 
 def max_field(known: list[Operation], number: str) -> int:
@@ -66,17 +79,30 @@ def read_all(node: Node, keys: list[str], now_us: Callable[[], int]) -> Iterator
     """Yields each key with its invocation time and its reply."""
     with Connection(node.address, timeout=TIMEOUT, tls=node.tls) as connection:
         for at in range(0, len(keys), BATCH):
-            batch, invoked = keys[at:at + BATCH], now_us()
-            for key, reply in zip(batch, connection.get_many([key.encode() for key in batch], "strong", deadline_ms=20_000)):
+            batch, invoked = keys[at : at + BATCH], now_us()
+            for key, reply in zip(
+                batch, connection.get_many([key.encode() for key in batch], "strong", deadline_ms=20_000)
+            ):
                 yield key, invoked, reply
 
 
 def history_fields(reply: Reply) -> Operation:
     """Converts a reply to the fields of a history line."""
     seen = reply.certificate
-    return {"type": "ok", "result": reply.value.decode() if reply.found else None, "revision": reply.mod_index,
-            "certificate": {"node": seen.node, "term": seen.term, "index": seen.applied_index, "entry_term": seen.entry_term,
-                            "incarnation": f"{seen.incarnation:016x}", "age_us": seen.age_us, "basis": seen.basis}}
+    return {
+        "type": "ok",
+        "result": reply.value.decode() if reply.found else None,
+        "revision": reply.mod_index,
+        "certificate": {
+            "node": seen.node,
+            "term": seen.term,
+            "index": seen.applied_index,
+            "entry_term": seen.entry_term,
+            "incarnation": f"{seen.incarnation:016x}",
+            "age_us": seen.age_us,
+            "basis": seen.basis,
+        },
+    }
 
 
 def lose_write(cluster: Cluster, key: str) -> None:

@@ -85,15 +85,26 @@ def _completed(results: dict[str, Any]) -> dict[str, Any]:
 def _check(*words: str | Path) -> tuple[int, str]:
     """Returns the exit code and the output. The checker inherits open files, because a history may be given as /dev/fd/N,
     as in `<(zcat FILE)`."""
-    done = subprocess.run([*DIE_WITH_PARENT, BIN / "quorate-check", *words], check=False, close_fds=False,
-                          stdout=subprocess.PIPE, text=True, errors="replace")
+    done = subprocess.run(
+        [*DIE_WITH_PARENT, BIN / "quorate-check", *words],
+        check=False,
+        close_fds=False,
+        stdout=subprocess.PIPE,
+        text=True,
+        errors="replace",
+    )
     return done.returncode if done.returncode >= 0 else 128 - done.returncode, done.stdout
 
 
 def _summary(results: dict[str, Any], history: History | None = None) -> str:
     verdict = outcome.WORDS[outcome.CODES[results["valid"]]]
-    return "\n".join([f"{results['file']}: {verdict} ({results['model']}, {results['operations']} operations)",
-                      *(f"  note: {note}" for note in results.get("notes", [])), terminal.summary(results, history)])
+    return "\n".join(
+        [
+            f"{results['file']}: {verdict} ({results['model']}, {results['operations']} operations)",
+            *(f"  note: {note}" for note in results.get("notes", [])),
+            terminal.summary(results, history),
+        ]
+    )
 
 
 def _save(path: Path, text: str) -> None:

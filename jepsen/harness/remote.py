@@ -16,7 +16,7 @@ from harness.plan import Plan
 from processes import BIN, undisturbed
 
 Json = dict[str, Any]
-TIMEOUT = 20     # seconds for each step before and after the test, which outlasts several elections
+TIMEOUT = 20  # seconds for each step before and after the test, which outlasts several elections
 RETRY_PAUSE = 1  # seconds between attempts to delete the keys
 
 
@@ -46,7 +46,10 @@ class RemoteCluster:
         with undisturbed() as interrupts:
             if self.prefix and (error := self._delete_keys()):
                 command = shlex.join(["quorate", "--endpoints", self.endpoints(), "del", f"--prefix={self.prefix}"])
-                print(f"the test's keys could not be deleted ({error}). Delete them later with: {command}", file=sys.stderr)
+                print(
+                    f"the test's keys could not be deleted ({error}). Delete them later with: {command}",
+                    file=sys.stderr,
+                )
             self.stop()
             self._plan.interrupted |= bool(interrupts)
             interrupts.clear()
@@ -68,8 +71,12 @@ class RemoteCluster:
     def workload_options(self) -> list[str]:
         """For quorate-workload. Reads are pinned only to the members that have answered."""
         routes = os.environ.get("QUORATE_ROUTE")
-        return [f"--prefix={self.prefix}", "--node-ids", json.dumps(sorted(self._addresses)),
-                *(["--region", routes] if routes else [])]
+        return [
+            f"--prefix={self.prefix}",
+            "--node-ids",
+            json.dumps(sorted(self._addresses)),
+            *(["--region", routes] if routes else []),
+        ]
 
     def status(self, seconds: float) -> dict[int, Json | None]:
         """The status of each member, or None if it did not answer in time."""
@@ -108,9 +115,16 @@ class RemoteCluster:
     def _run(self, *words: str, seconds: float = TIMEOUT) -> list[Json]:
         """Returns the lines that `quorate` printed, and at least one. Its own session shields it from Ctrl-C."""
         variables = {name: value for name, value in os.environ.items() if name != "QUORATE_NODE"}
-        done = subprocess.run([BIN / "quorate", "--endpoints", self.endpoints(), "--deadline", f"{seconds:g}s", "--json", *words],
-                              capture_output=True, check=False, start_new_session=True, env=variables)
-        return list(map(json.loads, done.stdout.splitlines())) or [{"error": {"message": os.fsdecode(done.stderr).strip()}}]
+        done = subprocess.run(
+            [BIN / "quorate", "--endpoints", self.endpoints(), "--deadline", f"{seconds:g}s", "--json", *words],
+            capture_output=True,
+            check=False,
+            start_new_session=True,
+            env=variables,
+        )
+        return list(map(json.loads, done.stdout.splitlines())) or [
+            {"error": {"message": os.fsdecode(done.stderr).strip()}}
+        ]
 
 
 def _password_variables() -> dict[str, str]:
@@ -123,7 +137,7 @@ class RemoteSampler:
     """A context manager whose thread records the members' status for the report."""
 
     INTERVAL = 0.5  # seconds. Each sample opens a connection to every member
-    PATIENCE = 2    # seconds until a member counts as unreachable, which allows for TLS over a distant link
+    PATIENCE = 2  # seconds until a member counts as unreachable, which allows for TLS over a distant link
     FIELDS = ("role", "term", "leader", "commit", "applied")
 
     def __init__(self, cluster: RemoteCluster, recording: Any) -> None:

@@ -22,8 +22,10 @@ def choose(access: Json, permissions: Sequence[str], parent: str | None, history
         covering = [grant for grant in grants if _covers(grant, prefix)]
         if prefix.startswith(history) and all(any(grant[needed] for grant in covering) for needed in permissions):
             return prefix
-    raise HarnessError(f"user {access.get('asked_by') or '(anonymous)'} lacks permissions for this test: give it a role with "
-                       f"--grant {','.join(permissions)}:{parent or history or 'test/'}")
+    raise HarnessError(
+        f"user {access.get('asked_by') or '(anonymous)'} lacks permissions for this test: give it a role with "
+        f"--grant {','.join(permissions)}:{parent or history or 'test/'}"
+    )
 
 
 def _grants(access: Json) -> Iterator[Json]:
@@ -33,7 +35,9 @@ def _grants(access: Json) -> Iterator[Json]:
         return
     for role in access["roles"]:
         yield from (grant for grant in role["grants"] if "\0" not in grant.get("prefix", "\0"))
-        yield from (grant for grant in role.get("ranges", []) if "\0" not in grant.get("first", "\0") and "last" in grant)
+        yield from (
+            grant for grant in role.get("ranges", []) if "\0" not in grant.get("first", "\0") and "last" in grant
+        )
 
 
 def _covers(grant: Json, prefix: str) -> bool:

@@ -37,7 +37,9 @@ class Shape:
         return dataclasses.replace(self, value_bytes=None) != Shape()
 
     def arguments(self) -> list[str]:
-        values = dataclasses.asdict(self) | {"election_timeout": self.election_timeout and quantity.show(self.election_timeout)}
+        values = dataclasses.asdict(self) | {
+            "election_timeout": self.election_timeout and quantity.show(self.election_timeout)
+        }
         return [word for name, value in values.items() if value for word in (f"--{name.replace('_', '-')}", str(value))]
 
     def configure(self, cluster: Cluster, distant: bool) -> None:
@@ -47,11 +49,14 @@ class Shape:
             variables["QUORATE_ELECTION_TIMEOUT"] = quantity.show(self.election_timeout)
         if self.batch_bytes:
             window = max(MIN_WINDOW, WINDOW_BATCHES * self.batch_bytes, WINDOW_VALUES * (self.value_bytes or 0))
-            variables |= {"JEPSEN_APPEND_BYTES": self.batch_bytes, "JEPSEN_CACHED_BYTES": CACHED_BATCHES * self.batch_bytes,
-                          "JEPSEN_WINDOW_BYTES": None if distant else window}
+            variables |= {
+                "JEPSEN_APPEND_BYTES": self.batch_bytes,
+                "JEPSEN_CACHED_BYTES": CACHED_BATCHES * self.batch_bytes,
+                "JEPSEN_WINDOW_BYTES": None if distant else window,
+            }
         for node in cluster:
             node.environment |= {name: str(value) for name, value in variables.items() if value}
-        cluster.learners = set(sorted(cluster.nodes, reverse=True)[:self.learners or 0])
+        cluster.learners = set(sorted(cluster.nodes, reverse=True)[: self.learners or 0])
 
 
 def demote_learners(cluster: Cluster) -> None:
@@ -63,18 +68,36 @@ def demote_learners(cluster: Cluster) -> None:
 def parse_size(text: str) -> int:
     match = re.fullmatch(r"(\d{1,9})(KiB)?", text, re.ASCII)
     if not match or (size := int(match[1]) << (10 if match[2] else 0)) > MAX_BYTES:
-        raise argparse.ArgumentTypeError(f"'{text}' is not a size such as 100 or 16KiB, of at most {MAX_BYTES >> 10}KiB")
+        raise argparse.ArgumentTypeError(
+            f"'{text}' is not a size such as 100 or 16KiB, of at most {MAX_BYTES >> 10}KiB"
+        )
     return size
 
 
 def add_options(parser: argparse.ArgumentParser, parse_timeout: Callable[[str], float]) -> None:
-    parser.add_argument("--learners", type=int, choices=range(3), metavar="N", help="add this many learners, 0 to 2 (default: 0)")
-    parser.add_argument("--lease-reads", choices=("on", "off"), help="serve strong reads under a leader lease (default: off)")
-    parser.add_argument("--election-timeout", type=parse_timeout, metavar="TIME",
-                        help="set the nodes' election timeout, 200ms to 1s (default: 500ms)")
-    parser.add_argument("--value-bytes", type=parse_size, metavar="SIZE",
-                        help=f"pad the values of {', '.join(workloads.accepting('--value-bytes'))} "
-                        "to at most this size (default: 0)")
-    parser.add_argument("--batch-bytes", type=parse_size, metavar="SIZE",
-                        help="limit Raft's appends to this size, and shrink its "
-                        "window and cache with them. 1 sends single entries (default: 0, the server's limits)")
+    parser.add_argument(
+        "--learners", type=int, choices=range(3), metavar="N", help="add this many learners, 0 to 2 (default: 0)"
+    )
+    parser.add_argument(
+        "--lease-reads", choices=("on", "off"), help="serve strong reads under a leader lease (default: off)"
+    )
+    parser.add_argument(
+        "--election-timeout",
+        type=parse_timeout,
+        metavar="TIME",
+        help="set the nodes' election timeout, 200ms to 1s (default: 500ms)",
+    )
+    parser.add_argument(
+        "--value-bytes",
+        type=parse_size,
+        metavar="SIZE",
+        help=f"pad the values of {', '.join(workloads.accepting('--value-bytes'))} "
+        "to at most this size (default: 0)",
+    )
+    parser.add_argument(
+        "--batch-bytes",
+        type=parse_size,
+        metavar="SIZE",
+        help="limit Raft's appends to this size, and shrink its "
+        "window and cache with them. 1 sends single entries (default: 0, the server's limits)",
+    )

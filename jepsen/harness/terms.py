@@ -13,5 +13,8 @@ def with_several_leaders(logs: Iterable[str]) -> list[str]:
     for log in logs:
         for node, term in ELECTED.findall(log):
             leaders[int(term)].add(node)
-    return [f"nodes {' and '.join(sorted(nodes))} were each elected leader of term {term}"
-            for term, nodes in sorted(leaders.items()) if len(nodes) > 1]
+    return [
+        f"nodes {' and '.join(sorted(nodes))} were each elected leader of term {term}"
+        for term, nodes in sorted(leaders.items())
+        if len(nodes) > 1
+    ]

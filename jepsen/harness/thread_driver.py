@@ -31,8 +31,9 @@ class ProgressCounts:
 class ThreadDriver:
     """Has the interface of harness.driver.Driver. Subclasses implement run_client()."""
 
-    def __init__(self, plan: Any, history: str, origin_us: int, header: Json,
-                 on_progress: Callable[[dict[str, int]], None]) -> None:
+    def __init__(
+        self, plan: Any, history: str, origin_us: int, header: Json, on_progress: Callable[[dict[str, int]], None]
+    ) -> None:
         self.plan, self.origin_us, self.on_progress = plan, origin_us, on_progress
         self.stopping = threading.Event()
         self.operation_numbers, self.client_numbers = itertools.count(1), itertools.count()
@@ -58,11 +59,13 @@ class ThreadDriver:
 
     def spawn(self, work: Callable[..., None], *arguments: Any) -> threading.Thread:
         """The test lasts until this thread has ended. An exception in it makes the verdict unknown."""
+
         def guarded() -> None:
             try:
                 work(*arguments)
             except Exception:  # pylint: disable=broad-except
                 self._crashes.append(traceback.format_exc())
+
         thread = threading.Thread(target=guarded, name="client", daemon=True)
         thread.start()
         self._threads.append(thread)

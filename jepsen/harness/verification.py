@@ -14,7 +14,7 @@ from processes import BIN
 from report import injected
 
 PATIENCE = 30  # seconds in which members may still be recovering from the last fault
-WAIT = 5       # seconds that the first attempt waits for the members' hashes; each further attempt doubles it
+WAIT = 5  # seconds that the first attempt waits for the members' hashes; each further attempt doubles it
 IDENTICAL, DIFFERENT = 0, 4  # exit codes
 
 
@@ -26,11 +26,27 @@ class Result:
 
 
 def run_once(cluster: Any, wait: int) -> Result:
-    command = [str(BIN / "quorate"), "--endpoints", cluster.endpoints(), "--deadline", f"{wait}s", "--json", "verify",
-               "--wait", f"{wait}s"]
+    command = [
+        str(BIN / "quorate"),
+        "--endpoints",
+        cluster.endpoints(),
+        "--deadline",
+        f"{wait}s",
+        "--json",
+        "verify",
+        "--wait",
+        f"{wait}s",
+    ]
     try:
-        done = subprocess.run(command, capture_output=True, text=True, check=False, timeout=10 * wait + 60,
-                              env={**os.environ, **cluster.operator}, start_new_session=True)
+        done = subprocess.run(
+            command,
+            capture_output=True,
+            text=True,
+            check=False,
+            timeout=10 * wait + 60,
+            env={**os.environ, **cluster.operator},
+            start_new_session=True,
+        )
     except subprocess.TimeoutExpired:
         return Result("incomplete", "`quorate verify` did not finish")
     return interpret(done.returncode, done.stdout, done.stderr)
@@ -43,7 +59,9 @@ def interpret(code: int, output: str, stderr: str) -> Result:
         report = {}
     members = report.get("members", [])
     if code == IDENTICAL and members:
-        return Result("identical", f"{len(members)} members hold the same state at index {report['index']}", len(members))
+        return Result(
+            "identical", f"{len(members)} members hold the same state at index {report['index']}", len(members)
+        )
     if code == DIFFERENT and members:
         return Result("different", differing_replicas(report), len(members))
     errors = "; ".join(f"member {member['id']}: {member['error']}" for member in members if member["error"])
@@ -72,7 +90,11 @@ def _incomplete(cluster: Any, result: Result, must_converge: bool) -> dict[str, 
         detail = f"{'; '.join(stuck)}, although all faults were healed over {convergence.OBSERVATION} s ago"
         return {**outcome.row("verify", False, detail, len(cluster.nodes)), "causes": {convergence.CAUSE: len(stuck)}}
     reasons = convergence.stated_reasons(cluster).values()
-    return {**outcome.row("verify", "unknown", f"the members could not be compared: {'; '.join([*reasons, result.detail])}", 0)}
+    return {
+        **outcome.row(
+            "verify", "unknown", f"the members could not be compared: {'; '.join([*reasons, result.detail])}", 0
+        )
+    }
 
 
 def _skip_reason(plan: Plan, cluster: Any) -> str:

@@ -6,8 +6,9 @@ from cluster import BIN, Cluster
 from harness import plan
 from installation import PACKAGED, REBUILD
 
-NOT_BUILT = ("Injected bugs need a second server, quorated-controls. To build or update it, stop the lab and "
-             + (REBUILD if PACKAGED else "run ./run lab --bug last-contact, which starts with that bug"))
+NOT_BUILT = "Injected bugs need a second server, quorated-controls. To build or update it, stop the lab and " + (
+    REBUILD if PACKAGED else "run ./run lab --bug last-contact, which starts with that bug"
+)
 
 
 def version_of(*command: str) -> bytes:

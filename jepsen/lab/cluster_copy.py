@@ -20,7 +20,9 @@ def restore_from(cluster: Cluster, endpoints: str) -> None:
         raise HarnessError(f"cannot copy the cluster's data: {done.stderr.strip()}")
     size = backup.stat().st_size
     if size > MAX_BACKUP_BYTES:
-        raise HarnessError(f"the cluster is too large for the lab: {size >> 20} MiB, limit {MAX_BACKUP_BYTES >> 20} MiB")
+        raise HarnessError(
+            f"the cluster is too large for the lab: {size >> 20} MiB, limit {MAX_BACKUP_BYTES >> 20} MiB"
+        )
     for node in cluster:  # the flags are passed at every start, but take effect only at the first
         node.flags += ["--bootstrap", "--restore", str(backup)]
 

@@ -78,7 +78,8 @@ class Commands:
             "global": (self._global_key, {"leader", "node"}),
             "bound": (self._bound, {"max_age_us"}),
             "bug": (self._bug, {"name"}),
-            "save": (self._save, set())}
+            "save": (self._save, set()),
+        }
 
     def __enter__(self) -> "Commands":
         return self
@@ -119,7 +120,7 @@ class Commands:
             raise BadCommand("'bytes_per_second' applies only to narrow links")
         rate = integer_field(*BYTES_PER_SECOND, request, "bytes_per_second") if state == "narrow" else 0
         delay = integer_field(1000, MAX_DELAY_US, request, "delay_us") if state == "slow" else 0
-        pairs = ((one, other), (other, one))[:1 + both]
+        pairs = ((one, other), (other, one))[: 1 + both]
         with self._change():
             self.cluster.network.set(dict.fromkeys(pairs, Condition(state, ms=delay / 1000, bytes_per_second=rate)))
         return {}
@@ -134,7 +135,8 @@ class Commands:
             "isolate": (("up", "paused", "down"), lambda: self._set_all_links(node, Condition("cut"))),
             "slow": (("up", "paused", "down"), lambda: self._set_all_links(node, SLOW)),
             "narrow": (("up", "paused", "down"), lambda: self._set_all_links(node, NARROW)),
-            "reconnect": (("up", "paused", "down"), lambda: self._set_all_links(node, OK))}
+            "reconnect": (("up", "paused", "down"), lambda: self._set_all_links(node, OK)),
+        }
         states, change = changes[one_of(tuple(changes), request, "do")]
         with self._change():
             if state_of(node) not in states:
@@ -168,7 +170,9 @@ class Commands:
     # These commands run outside the change lock, because they may wait for a node.
 
     def _add(self, request: Json) -> Json:
-        node, amount = self.cluster[one_of(self.nodes, request, "node")], integer_field(1, MAX_INCREMENT, request, "add")
+        node, amount = self.cluster[one_of(self.nodes, request, "node")], integer_field(
+            1, MAX_INCREMENT, request, "add"
+        )
         return self._send_write(node, request, lambda target: self.session.counter.add(target, amount))
 
     def _write(self, request: Json) -> Json:
@@ -183,6 +187,7 @@ class Commands:
             written, token = write(target, command, fields, self.session.clock, PUT_DEADLINE_MS)
             self.session.observe_token(token)
             return written
+
         return self._send_write(node, request, put)
 
     def _send_write(self, node: Node, request: Json, send: Callable[[Node], Operation]) -> Json:
@@ -199,10 +204,14 @@ class Commands:
         key, level = text_field(request, "key"), one_of(LEVELS, request, "level")
         try:
             with wire.Connection(node.address) as connection:
-                done, reply = read(node, connection, key.encode(), level, self.session.read_params(), self.session.clock)
+                done, reply = read(
+                    node, connection, key.encode(), level, self.session.read_params(), self.session.clock
+                )
         except ERRORS:
             return {}
-        return self._publish_own(done | ({"result": display_value(reply.value) if reply.found else None} if reply.ok else {}))
+        return self._publish_own(
+            done | ({"result": display_value(reply.value) if reply.found else None} if reply.ok else {})
+        )
 
     def _lock(self, request: Json) -> Json:
         try:
@@ -215,6 +224,7 @@ class Commands:
 
         def cut_off() -> None:
             self._node({"node": reader.id, "do": "isolate"})
+
         try:
             return global_key.run_demo(leader, reader, cut_off)
         except lock.Interrupted as reason:

@@ -12,7 +12,7 @@ from lab.history import History
 from lab.reader import KEY, Operation
 from lab.writer import write
 
-MAX_VALUES = 10_000      # about an hour
+MAX_VALUES = 10_000  # about an hour
 
 
 class Counter(threading.Thread):
@@ -22,7 +22,9 @@ class Counter(threading.Thread):
         super().__init__(name="counter", daemon=True)
         self.leader, self.clock, self.history = leader, clock, history
         self.through = 0  # the node that acknowledged the newest number
-        self._acknowledged: list[tuple[int, int]] = []  # (value, time); replaced, not mutated, because other threads read it
+        self._acknowledged: list[
+            tuple[int, int]
+        ] = []  # (value, time); replaced, not mutated, because other threads read it
 
     def run(self) -> None:
         for _ in self.clock.ticks(after=0.02, every=3):  # a healthy cluster replicates it before the next tick

@@ -12,7 +12,9 @@ LINK_FAULTS = {"cut": "cut off", "slow": "slow", "narrow": "links narrow"}  # of
 MACHINE_FAULTS = {"slow": "disk slow", "full": "disk full", "fast": "clock too fast"}
 
 
-def active_faults(states: Mapping[int, str], links: Links, machines: Mapping[int, Mapping[str, str]]) -> Iterator[Fault]:
+def active_faults(
+    states: Mapping[int, str], links: Links, machines: Mapping[int, Mapping[str, str]]
+) -> Iterator[Fault]:
     """`states` has reader.state_of() for each node, and `machines` has Machines.of() for each node."""
     for node, state in states.items():
         if state != "up":
@@ -46,7 +48,10 @@ class FaultTracker:
 
     def changes(self, now: list[Fault], at: int) -> list[dict[str, Any]]:
         over = [self._open.pop(fault) | {"until": at} for fault in list(self._open) if fault not in now]
-        begun = {fault: {"fault": fault[0], "id": next(self._numbers), "at": at, "nodes": fault[1], "detail": fault[2]}
-                 for fault in now if fault not in self._open}
+        begun = {
+            fault: {"fault": fault[0], "id": next(self._numbers), "at": at, "nodes": fault[1], "detail": fault[2]}
+            for fault in now
+            if fault not in self._open
+        }
         self._open |= begun
         return [*over, *begun.values()]

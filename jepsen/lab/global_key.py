@@ -11,7 +11,7 @@ from lab.lock import Interrupted, call, execute
 PREFIX, KEY = b"flags/", b"flags/checkout"
 READ_DEADLINE_MS = 20
 READ_INTERVAL = 0.002  # seconds
-SETTLE_TIMEOUT = 5.0   # seconds
+SETTLE_TIMEOUT = 5.0  # seconds
 
 
 def write(leader: Node, command: bytes) -> float:

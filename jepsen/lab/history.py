@@ -89,9 +89,17 @@ class History:
 
     def text(self, lines: Iterable[Line]) -> str:
         """Returns a history file with a header and `lines`."""
-        header = {"format": "quorate-history-1", "workload": "counter", "nodes": self._nodes, "backend": "proxy",
-                  "started_unix_us": self._started, "args": ["lab"], "read": "strong,bounded,session,eventual",
-                  "control": self._last_bug, "recovery_us": 10_000_000}
+        header = {
+            "format": "quorate-history-1",
+            "workload": "counter",
+            "nodes": self._nodes,
+            "backend": "proxy",
+            "started_unix_us": self._started,
+            "args": ["lab"],
+            "read": "strong,bounded,session,eventual",
+            "control": self._last_bug,
+            "recovery_us": 10_000_000,
+        }
         return "".join(json.dumps(line, separators=(",", ":")) + "\n" for line in (header, *lines))
 
 
@@ -103,4 +111,4 @@ def rebase_counter(writes: list[Operation], reads: list[Operation]) -> list[Oper
         return []
     first = writes[done] | {"value": writes[done]["result"]}
     retained = [read for read in reads if read.get("revision", first["revision"]) >= first["revision"]]
-    return [first, *writes[done + 1:], *retained]
+    return [first, *writes[done + 1 :], *retained]

@@ -51,8 +51,11 @@ class LiveChecker(threading.Thread):
         operations = {operation["op"]: operation for operation in self.history.operations(self._previous_through)}
         if not operations:
             return
-        violations = [violation for violation in check(self.history.text(operations.values()))["violations"]
-                      if violation["checker"] in GUARANTEES and violation["ops"][0] > self._checked_through]
+        violations = [
+            violation
+            for violation in check(self.history.text(operations.values()))["violations"]
+            if violation["checker"] in GUARANTEES and violation["ops"][0] > self._checked_through
+        ]
         self._checked += sum(number > self._checked_through for number in operations)
         self._violations += len({violation["ops"][0] for violation in violations})
         self._previous_through, self._checked_through = self._checked_through, max(operations)
@@ -62,4 +65,6 @@ class LiveChecker(threading.Thread):
         self._publish_status()
 
     def _publish_status(self, **more: str) -> None:
-        self.stream.publish("judged", {"at": self.clock.now_us(), "checked": self._checked, "false": self._violations, **more})
+        self.stream.publish(
+            "judged", {"at": self.clock.now_us(), "checked": self._checked, "false": self._violations, **more}
+        )

@@ -7,9 +7,9 @@ import wire
 from cluster import Node
 
 LOCK, NOTE = b"lock", b"note"
-SESSION_TTL = 2.0     # seconds
+SESSION_TTL = 2.0  # seconds
 ACQUIRE_TIMEOUT = 10.0  # seconds
-DEADLINE_MS = 2000       # for one command
+DEADLINE_MS = 2000  # for one command
 
 
 class Interrupted(Exception):

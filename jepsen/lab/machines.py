@@ -6,9 +6,9 @@ from typing import Any, Iterator
 import nemesis
 from cluster import Cluster, Node
 
-FSYNC_DELAY = 0.3      # seconds added to each fsync
+FSYNC_DELAY = 0.3  # seconds added to each fsync
 FAST_CLOCK_FACTOR = 20
-STARTUP_CLOCK_FACTOR = 5         # with more, every election would time out on a busy machine
+STARTUP_CLOCK_FACTOR = 5  # with more, every election would time out on a busy machine
 LEFT_BYTES = 4096  # on a full disk
 
 HEALTHY = {"disk": "ok", "clock": "ok"}

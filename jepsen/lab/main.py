@@ -22,8 +22,15 @@ from processes import undisturbed
 FLAGS = ("--heartbeat", "100ms", "--election-timeout", "1500ms")
 
 
-def run(nodes: int, port: int, browser: bool, bug: str = "", out: str | None = None,
-        copy_of: str | None = None, profile: Profile | None = None) -> int:
+def run(
+    nodes: int,
+    port: int,
+    browser: bool,
+    bug: str = "",
+    out: str | None = None,
+    copy_of: str | None = None,
+    profile: Profile | None = None,
+) -> int:
     """Runs until Ctrl-C. `out` is where reports are saved. `copy_of` has the endpoints of a cluster to copy, or "" for the
     local one."""
     install_signal_handlers()
@@ -31,7 +38,9 @@ def run(nodes: int, port: int, browser: bool, bug: str = "", out: str | None = N
         cluster = None
         try:
             with undisturbed():  # a signal here could leak the cluster's directory
-                cluster = Cluster(nodes, flags=FLAGS, network=net.make("proxy", placement=profile and Placement(profile, nodes)))
+                cluster = Cluster(
+                    nodes, flags=FLAGS, network=net.make("proxy", placement=profile and Placement(profile, nodes))
+                )
             if copy_of is not None:
                 cluster_copy.restore_from(cluster, copy_of)
             for node in cluster:
@@ -43,7 +52,9 @@ def run(nodes: int, port: int, browser: bool, bug: str = "", out: str | None = N
                     cluster.wait_ready()
                 if copy_of is not None:  # before the counter starts, because a reset would look like a violation
                     cluster_copy.delete_counter_key(cluster)
-                with Session(cluster, machines, bug) as session, Commands(session, SessionSaver(session, out)) as server.commands:
+                with Session(cluster, machines, bug) as session, Commands(
+                    session, SessionSaver(session, out)
+                ) as server.commands:
                     open_page(f"http://127.0.0.1:{server.server_port}/", browser)
                     print(addresses(cluster), flush=True)
                     server.serve_forever()
@@ -77,5 +88,7 @@ def listen(port: int) -> Server:
 
 def open_page(address: str, browser: bool) -> None:
     print(f"{address}  (Ctrl-C stops the lab and deletes its cluster)", flush=True)
-    if browser and (os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY")):  # otherwise a text browser may start
+    if browser and (
+        os.environ.get("DISPLAY") or os.environ.get("WAYLAND_DISPLAY")
+    ):  # otherwise a text browser may start
         webbrowser.open(address)

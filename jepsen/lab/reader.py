@@ -35,8 +35,13 @@ def outcome(reply: wire.Reply) -> Operation:
     """The fields of an operation that come from its reply."""
     if reply.ok:
         seen = reply.certificate
-        certificate = {"node": seen.node, "term": seen.term, "index": seen.applied_index, "age_us": seen.age_us,
-                       "basis": seen.basis}
+        certificate = {
+            "node": seen.node,
+            "term": seen.term,
+            "index": seen.applied_index,
+            "age_us": seen.age_us,
+            "basis": seen.basis,
+        }
         return {"type": "ok", "certificate": {name: value for name, value in certificate.items() if value is not None}}
     error = {"code": reply.code.name, "have": reply.have, "want": reply.want, "age_us": reply.age_us}
     return {"type": "fail", "error": {name: value for name, value in error.items() if value}}
@@ -44,12 +49,17 @@ def outcome(reply: wire.Reply) -> Operation:
 
 def freshness_for(level: str, params: ReadParams) -> wire.Freshness:
     """The freshness requirement for `level`. A node that cannot meet it rejects the read instead of waiting."""
-    return {"strong": wire.bounded(0, on_unmet="refuse"), "bounded": wire.bounded(params.bound_us / 1e6, on_unmet="refuse"),
-            "session": wire.session(params.seen, "refuse"), "eventual": wire.Freshness(on_unmet="refuse")}[level]
+    return {
+        "strong": wire.bounded(0, on_unmet="refuse"),
+        "bounded": wire.bounded(params.bound_us / 1e6, on_unmet="refuse"),
+        "session": wire.session(params.seen, "refuse"),
+        "eventual": wire.Freshness(on_unmet="refuse"),
+    }[level]
 
 
-def read(node: Node, connection: wire.Connection, key: bytes, level: str, params: ReadParams,
-         clock: Clock) -> tuple[Operation, wire.Reply]:
+def read(
+    node: Node, connection: wire.Connection, key: bytes, level: str, params: ReadParams, clock: Clock
+) -> tuple[Operation, wire.Reply]:
     request: Operation = {"f": "read", "key": key.decode(), "level": level, "node": node.id, "on_unmet": "refuse"}
     if level == "bounded":
         request["max_age_us"] = params.bound_us
@@ -64,12 +74,13 @@ class Reader(threading.Thread):
     """A thread with one connection and one request at a time. Strong reads get their own reader, because a rejection may take a
     second."""
 
-    def __init__(self, node: Node, levels: tuple[str, ...], clock: Clock, params: Callable[[], ReadParams],
-                 record: Record) -> None:
+    def __init__(
+        self, node: Node, levels: tuple[str, ...], clock: Clock, params: Callable[[], ReadParams], record: Record
+    ) -> None:
         super().__init__(name=f"reader-{node.id}-{levels[0]}", daemon=True)
         self.node, self.levels, self.clock, self.params, self.record = node, levels, clock, params, record
         self.reads: dict[str, Operation] = {}  # by level; empty while the node does not answer
-        self._process: Any = None              # the node process that returned `reads`
+        self._process: Any = None  # the node process that returned `reads`
         self.token: wire.Token | None = None  # of the newest state that the node returned
         self._connection: wire.Connection | None = None
 

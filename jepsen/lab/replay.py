@@ -32,9 +32,11 @@ def render(events: Iterable[Event]) -> str:
     parts = {
         '<meta name="token" content="{token}">': f'<meta http-equiv="Content-Security-Policy" content="{html.escape(POLICY)}">',
         '<link rel="stylesheet" href="page.css">': f"<style>{(PAGE / 'page.css').read_text(encoding='utf-8')}</style>",
-        '<script type="module" src="main.js"></script>':
-            f'<script type="importmap">{imports}</script>\n<script type="module">import "main.js";</script>',
-        "</body>": f'<script type="text/plain" id="recorded">{pack(events)}</script>\n</body>'}
+        '<script type="module" src="main.js"></script>': (
+            f'<script type="importmap">{imports}</script>\n<script type="module">import "main.js";</script>'
+        ),
+        "</body>": f'<script type="text/plain" id="recorded">{pack(events)}</script>\n</body>',
+    }
     page = (PAGE / "page.html").read_text(encoding="utf-8")
     for part, instead in parts.items():
         assert part in page, part

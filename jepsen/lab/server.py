@@ -20,10 +20,16 @@ from net import NetworkError
 
 PAGE = Path(__file__).resolve().parent / "page"
 SAVED = "/saved/"  # the newest report, and what belongs to it
-TYPES = {".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8"}
+TYPES = {
+    ".html": "text/html; charset=utf-8",
+    ".css": "text/css; charset=utf-8",
+    ".js": "text/javascript; charset=utf-8",
+}
 HEADERS = {"Cache-Control": "no-store", "X-Content-Type-Options": "nosniff"}
-POLICY = {"Content-Security-Policy": "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
-                                     "img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"}
+POLICY = {
+    "Content-Security-Policy": "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; "
+    "img-src data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'"
+}
 MAX_BODY = 4096
 
 
@@ -44,7 +50,9 @@ class Server(http.server.ThreadingHTTPServer):
     def __init__(self, port: int) -> None:
         super().__init__(("127.0.0.1", port), Handler)
         self.token = secrets.token_urlsafe(16)
-        self.files = {f"/{file.name}": (TYPES[file.suffix], file.read_bytes()) for file in PAGE.iterdir() if file.suffix in TYPES}
+        self.files = {
+            f"/{file.name}": (TYPES[file.suffix], file.read_bytes()) for file in PAGE.iterdir() if file.suffix in TYPES
+        }
         kind, page = self.files["/page.html"]
         self.files["/"] = kind, page.replace(b"{token}", self.token.encode())
 
@@ -83,7 +91,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 self._events(fields)
             elif address.path == "/past":
                 self._require_query_token(fields)
-                self._send_body(200, "text/plain; charset=utf-8", as_lines(self.server.commands.session.stream.all()).encode())
+                self._send_body(
+                    200, "text/plain; charset=utf-8", as_lines(self.server.commands.session.stream.all()).encode()
+                )
             elif address.path in self.server.files:
                 self._send_body(200, *self.server.files[address.path])
             elif address.path.startswith(SAVED):

@@ -28,18 +28,24 @@ class Session:
         self.history = History(len(cluster.nodes), bug)
         self.counter = Counter(self._leader, self.clock, self.history)
         self._checker = LiveChecker(self.history, self.stream, self.clock)
-        self._strong = {node.id: Reader(node, ("strong",), self.clock, self.read_params, self.history.add) for node in cluster}
-        self._quick = {node.id: StatusReader(node, LOCAL_LEVELS, self.clock, self.read_params, self.history.add)
-                       for node in cluster}
+        self._strong = {
+            node.id: Reader(node, ("strong",), self.clock, self.read_params, self.history.add) for node in cluster
+        }
+        self._quick = {
+            node.id: StatusReader(node, LOCAL_LEVELS, self.clock, self.read_params, self.history.add)
+            for node in cluster
+        }
         self._faults = FaultTracker()
         self._values: dict[int, int | None] = {}  # each node's last value, shown while it does not answer
-        self._seen: wire.Token | None = None      # the newest state that the page has shown
+        self._seen: wire.Token | None = None  # the newest state that the page has shown
         self.bound_us = BOUND_US
         self._frame_lock = threading.Lock()
 
     def __enter__(self) -> "Session":
         frames = threading.Thread(target=self._run, name="frames", daemon=True)
-        self.cluster.network.on_change.append(lambda links: self.history.add_event({"links": links, "at": self.clock.now_us()}))
+        self.cluster.network.on_change.append(
+            lambda links: self.history.add_event({"links": links, "at": self.clock.now_us()})
+        )
         for thread in (*self._strong.values(), *self._quick.values(), self.counter, self._checker, frames):
             thread.start()
         return self
@@ -63,9 +69,14 @@ class Session:
             for fault in self._faults.changes(list(active_faults(states, links, machine_states)), at):
                 self.stream.publish("fault", fault)
                 self.history.add_event(fault)
-            frame = {"at": at, "through": self.counter.through, "bug": self.history.bug, "bound_us": self.bound_us,
-                     "nodes": [self._node(node, state, at) | machine_states[node] for node, state in states.items()],
-                     "links": [[a, b, link.kind, round(link.ms * 1000)] for (a, b), link in sorted(links.items())]}
+            frame = {
+                "at": at,
+                "through": self.counter.through,
+                "bug": self.history.bug,
+                "bound_us": self.bound_us,
+                "nodes": [self._node(node, state, at) | machine_states[node] for node, state in states.items()],
+                "links": [[a, b, link.kind, round(link.ms * 1000)] for (a, b), link in sorted(links.items())],
+            }
             for reader in self._quick.values():
                 self.observe_token(reader.token)
             return self.stream.publish("frame", frame)
@@ -80,13 +91,21 @@ class Session:
     def _node(self, node: int, state: str, at: int) -> dict[str, Any]:
         quick, strong = self._quick[node], self._strong[node]
         reads = strong.newest() | quick.newest() if state == "up" else {}
-        reported = {name: quick.status[name] for name in STATUS_FIELDS if quick.status.get(name) is not None} if reads else {}
+        reported = (
+            {name: quick.status[name] for name in STATUS_FIELDS if quick.status.get(name) is not None} if reads else {}
+        )
         self.history.add_event({"sample": node, "at": at, **({"role": state} if state != "up" else reported)})
         self._values[node] = reads.get("eventual", {}).get("result", self._values.get(node))
         placement = self.cluster.network.placement
         region = {"region": placement.region_of(node)} if placement else {}
-        return {"node": node, **region, "state": state, **reported, "value": self._values[node],
-                "reads": [self._with_measured_age(read) for read in reads.values()]}
+        return {
+            "node": node,
+            **region,
+            "state": state,
+            **reported,
+            "value": self._values[node],
+            "reads": [self._with_measured_age(read) for read in reads.values()],
+        }
 
     def _with_measured_age(self, read: Operation) -> Operation:
         """Adds a lower bound on the age of the value that was read."""

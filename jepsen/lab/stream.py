@@ -53,6 +53,7 @@ class Stream:
     def _kept(self, number: int) -> list[Event]:
         def newer(events: Iterable[Event]) -> list[Event]:
             return list(itertools.takewhile(lambda event: event.number > number, events))
+
         return sorted(itertools.chain.from_iterable(newer(reversed(events)) for events in self._events.values()))
 
     def close(self) -> None:

@@ -8,8 +8,9 @@ from lab.reader import ERRORS, Operation, outcome
 DEADLINE_MS = 500  # short, so that the next write goes to the next leader
 
 
-def write(node: Node, command: bytes, request: Operation, clock: Clock,
-          deadline_ms: int = DEADLINE_MS) -> tuple[Operation, wire.Token | None]:
+def write(
+    node: Node, command: bytes, request: Operation, clock: Clock, deadline_ms: int = DEADLINE_MS
+) -> tuple[Operation, wire.Token | None]:
     """Returns the completed operation, and its session token if it succeeded. A node that is not the leader rejects the
     write, and the operation has the `leader` that it named."""
     request = request | {"node": node.id, "invoked": clock.now_us()}

@@ -35,6 +35,7 @@ def flipped_bit(node: Node, place: Place, chance: random.Random) -> Undo:
     def undo() -> None:
         with file:
             flip(file, place.offset, bit)
+
     file, bit = open(place.table.path, "r+b"), chance.randrange(8)  # The node may move or remove the name.
     flip(file, place.offset, bit)
     node.tables_corrupted += 1
@@ -46,5 +47,6 @@ def bad_sector(node: Node, place: Place, _: random.Random) -> Undo:
         node.read_faults.heal()
         if node.read_faults.failed > 1:  # An error that has not recurred explains no rebuild.
             node.tables_corrupted += 1
+
     node.read_faults.fail_at(place.table.path, place.offset)
     return undo

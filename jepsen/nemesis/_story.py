@@ -23,11 +23,11 @@ T = TypeVar("T")
 Steps = Generator[float, None, None]  # yields the seconds to wait, during which the story may be stopped
 
 CUT = Condition("cut")
-EVENT_POLL = 0.005    # seconds; shorter than a message's trip over the slow links of a story
-STATUS_POLL = 0.1     # seconds; a request costs far more CPU time than a look at a file
-REDIAL = 1.0          # the longest time in seconds after which a member notices a healed link
-SERVING = 0.3         # seconds in which the clients complete some operations
-REPAIR_TIMEOUT = 60   # seconds
+EVENT_POLL = 0.005  # seconds; shorter than a message's trip over the slow links of a story
+STATUS_POLL = 0.1  # seconds; a request costs far more CPU time than a look at a file
+REDIAL = 1.0  # the longest time in seconds after which a member notices a healed link
+SERVING = 0.3  # seconds in which the clients complete some operations
+REPAIR_TIMEOUT = 60  # seconds
 AGREEMENT_TIMEOUT = 5  # seconds in which working members finish a membership change
 VERIFY_DIFFERENT = 4  # an exit code of `quorate verify`
 IO_ERROR_EXITS = (-signal.SIGABRT, 1, os.EX_TEMPFAIL)  # the ways in which quorated stops deliberately
@@ -55,15 +55,25 @@ def watch_role(nodes: Iterable[Node], role: str) -> Callable[[], list[Node]]:
                         found.append(node)
                     offsets[node] = log.tell()
         return found
+
     return poll
 
 
-def run_command(cluster: Cluster, *words: object, at: Node | None = None, seconds: float,
-                stdout: IO[bytes] | int = subprocess.DEVNULL) -> Generator[float, None, int]:
+def run_command(
+    cluster: Cluster,
+    *words: object,
+    at: Node | None = None,
+    seconds: float,
+    stdout: IO[bytes] | int = subprocess.DEVNULL,
+) -> Generator[float, None, int]:
     """Returns the exit code of `quorate`, which is killed after these seconds."""
-    process = spawn([str(BIN / "quorate"), "--endpoints", at.endpoint if at else cluster.endpoints(), *map(str, words)],
-                    stdin=subprocess.DEVNULL, stdout=stdout, stderr=subprocess.DEVNULL,
-                    env={**os.environ, **cluster.operator})
+    process = spawn(
+        [str(BIN / "quorate"), "--endpoints", at.endpoint if at else cluster.endpoints(), *map(str, words)],
+        stdin=subprocess.DEVNULL,
+        stdout=stdout,
+        stderr=subprocess.DEVNULL,
+        env={**os.environ, **cluster.operator},
+    )
     try:
         yield from until(lambda: process.poll() is not None, seconds, 4 * EVENT_POLL)
     finally:
@@ -85,8 +95,10 @@ class Story(Nemesis):
 
     def __init__(self) -> None:
         super().__init__()
-        self.repairs: list[Callable[[], Steps]] = []  # A scene adds them before it does the harm. They must be repeatable.
-        self.may_exit: set[Node] = set()              # until their next start
+        self.repairs: list[
+            Callable[[], Steps]
+        ] = []  # A scene adds them before it does the harm. They must be repeatable.
+        self.may_exit: set[Node] = set()  # until their next start
         self._deck: list[Any] = []
         self._work = self._play()
 
@@ -112,7 +124,8 @@ class Story(Nemesis):
         self.learners: list[Node] = [node for node in self.cluster if node.id in self.cluster.learners]
         self.majority = len(self.voters) // 2 + 1
         self.election_timeout: float = quantity.seconds(
-            self.voters[0].environment.get("QUORATE_ELECTION_TIMEOUT", f"{DEFAULT_ELECTION_TIMEOUT_MS}ms"))
+            self.voters[0].environment.get("QUORATE_ELECTION_TIMEOUT", f"{DEFAULT_ELECTION_TIMEOUT_MS}ms")
+        )
         self.election_limit = REDIAL + 5 * self.election_timeout  # enough for one split vote
         self.fault = Fault(sorted(self.cluster.nodes), self.help, missed=True)
         return self.fault
@@ -125,9 +138,13 @@ class Story(Nemesis):
         deadline = time.monotonic() + REPAIR_TIMEOUT
         for pause in self._repair():
             if time.monotonic() > deadline:
-                exits = [f"node {node.id} exited with {node.last_exit()}, and " for node in self.cluster if not node.running]
-                raise Divergence(f"{''.join(exits)}the members did not converge within {REPAIR_TIMEOUT} s, "
-                                 "although all links and disks worked")
+                exits = [
+                    f"node {node.id} exited with {node.last_exit()}, and " for node in self.cluster if not node.running
+                ]
+                raise Divergence(
+                    f"{''.join(exits)}the members did not converge within {REPAIR_TIMEOUT} s, "
+                    "although all links and disks worked"
+                )
             time.sleep(pause)
 
     def _play(self) -> Steps:
@@ -161,6 +178,7 @@ class Story(Nemesis):
 
         def views() -> set[str]:
             return {str(view) for view in map(_membership, self.cluster) if view}
+
         if code == 0 and not (yield from until(lambda: len(views()) <= 1, AGREEMENT_TIMEOUT, STATUS_POLL)):
             listed = "; ".join(f"member {node.id} has {view}" for node in self.cluster if (view := _membership(node)))
             raise Divergence(f"members with the same log disagree on the membership: {listed}")

@@ -17,7 +17,7 @@ class Strangers:
         self._claims: list[socket.socket] = []
         self._directory.mkdir()
         ports = free_ports(3 * len(cluster.nodes), self._claims)
-        self.nodes = {member.id: self._imitate(member, ports[3 * i:3 * i + 3]) for i, member in enumerate(cluster)}
+        self.nodes = {member.id: self._imitate(member, ports[3 * i : 3 * i + 3]) for i, member in enumerate(cluster)}
 
     def _imitate(self, member: Node, ports: list[int]) -> Node:
         node = Node(member.id, self._directory, ports, member.members, member.flags)

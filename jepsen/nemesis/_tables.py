@@ -9,8 +9,10 @@ from pathlib import Path
 from wire import read_varint
 
 MAGIC = struct.pack("<Q", 0x88E241B785F4CFF7)
-FOOTER_BYTES = 53     # the type of the checksums, the handles of the metaindex and the index, padding, the version and MAGIC
-TRAILER_BYTES = 5     # after each block: its type of compression and its checksum
+FOOTER_BYTES = (
+    53  # the type of the checksums, the handles of the metaindex and the index, padding, the version and MAGIC
+)
+TRAILER_BYTES = 5  # after each block: its type of compression and its checksum
 MIN_BLOCK_BYTES = 16  # No data block is shorter. Their exact bounds are in the index, which is compressed.
 
 
@@ -47,9 +49,9 @@ def _entries(data: bytes, block: range) -> dict[bytes, bytes]:
         shared, at = read_varint(data, at)
         unshared, at = read_varint(data, at)
         size, at = read_varint(data, at)
-        key = key[:shared] + data[at:at + unshared]
+        key = key[:shared] + data[at : at + unshared]
         at += unshared + size
-        entries[key] = data[at - size:at]
+        entries[key] = data[at - size : at]
     return entries
 
 
@@ -61,10 +63,19 @@ def _parse(path: Path, data: bytes) -> Table:
     properties = _entries(data, named[b"rocksdb.properties"])
     records = range(read_varint(properties[b"rocksdb.data.size"], 0)[0])
     bloom = next((block for name, block in named.items() if name.startswith(b"fullfilter.")), range(0))
-    blocks = {"first data block": records[:MIN_BLOCK_BYTES], "last data block": records[-MIN_BLOCK_BYTES:],
-              "any data block": records, "filter": bloom, "index": range(max(records.stop, bloom.stop), top_index.stop),
-              "properties": named[b"rocksdb.properties"], "metaindex": metaindex, "footer": footer}
-    return Table(path, properties[b"rocksdb.column.family.name"].decode(), {kind: one for kind, one in blocks.items() if one})
+    blocks = {
+        "first data block": records[:MIN_BLOCK_BYTES],
+        "last data block": records[-MIN_BLOCK_BYTES:],
+        "any data block": records,
+        "filter": bloom,
+        "index": range(max(records.stop, bloom.stop), top_index.stop),
+        "properties": named[b"rocksdb.properties"],
+        "metaindex": metaindex,
+        "footer": footer,
+    }
+    return Table(
+        path, properties[b"rocksdb.column.family.name"].decode(), {kind: one for kind, one in blocks.items() if one}
+    )
 
 
 def tables_in(data_dir: Path) -> list[Table]:

@@ -10,7 +10,9 @@ from net import CLIENTS, Condition, sites
 
 class CutClients(Nemesis):
     name = "cut-clients"
-    help = "all clients, or those of one site, cannot reach the leader, one node or all nodes, or lose only their replies"
+    help = (
+        "all clients, or those of one site, cannot reach the leader, one node or all nodes, or lose only their replies"
+    )
     of = "network"
     needs = ("cut",)
     needs_client_links = needs_quorate = hits_sites = True
@@ -34,17 +36,24 @@ class CutClients(Nemesis):
     def cut_site(self, leader: int) -> str:
         site, everyone = self.random.choice(self.network.sites.names), sorted(self.cluster.nodes)
         nodes = self.random.choice(([leader], everyone, everyone))
-        state, verb = self.random.choice(((sites.CUT, "are cut from"), (sites.STALLED, "exchange no messages with"),
-                                          (sites.REPLIES_STALLED, "get no replies from")))
+        state, verb = self.random.choice(
+            (
+                (sites.CUT, "are cut from"),
+                (sites.STALLED, "exchange no messages with"),
+                (sites.REPLIES_STALLED, "get no replies from"),
+            )
+        )
         self.network.sites.set(site, nodes, state)
         return f"the clients at site {site} {verb} node {text(nodes)}"
 
     def cut_all(self, leader: int) -> str:
         nodes = self.random.choice(([leader], [leader], [self.some(1)[0].id], sorted(self.cluster.nodes)))
         requests, replies = [(CLIENTS, node) for node in nodes], [(node, CLIENTS) for node in nodes]
-        ways = (("cut", requests + replies, "clients are cut from node {}"),
-                ("blackhole", requests + replies, "messages between clients and node {} are dropped"),
-                ("blackhole", replies, "the replies of node {} to clients are dropped"))
+        ways = (
+            ("cut", requests + replies, "clients are cut from node {}"),
+            ("blackhole", requests + replies, "messages between clients and node {} are dropped"),
+            ("blackhole", replies, "the replies of node {} to clients are dropped"),
+        )
         kind, pairs, detail = self.random.choice([way for way in ways if way[0] in self.network.kinds])
         self.network.set(dict.fromkeys(pairs, Condition(kind)))
         return str(detail.format(text(nodes)))
@@ -75,7 +84,9 @@ class ShakyClients(Nemesis):
         if not self.network.sites:
             return Fault([], "the clients of this workload have no sites", missed=True)
         self.steps = self.take_turns()
-        return Fault(sorted(self.cluster.nodes), "the sites of the clients take turns at resets, and at late and missing replies")
+        return Fault(
+            sorted(self.cluster.nodes), "the sites of the clients take turns at resets, and at late and missing replies"
+        )
 
     def step(self) -> float | None:
         return next(self.steps) if self.network.sites else None
@@ -94,7 +105,9 @@ class ShakyClients(Nemesis):
         for node in self.cluster.nodes:
             if self.random.random() < 0.5:
                 self.network.sites.reset(site, node)
-            self.network.sites.set(site, [node], {"backward": {"delay_us": self.random.choice((0, 20_000, 40_000, 80_000))}})
+            self.network.sites.set(
+                site, [node], {"backward": {"delay_us": self.random.choice((0, 20_000, 40_000, 80_000))}}
+            )
 
     def end(self) -> None:
         self.network.heal()

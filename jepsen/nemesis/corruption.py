@@ -13,7 +13,9 @@ from nemesis._simulated_disk import ANY_CALL, Call
 from nemesis._story import SERVING, STATUS_POLL, Steps, until
 from nemesis.crash_stories import CrashStory, START_TIMEOUT
 
-RECORD_HEADER = struct.Struct("<4xII4xII")  # length, type, and the offset and segment of synced_to: see storage/log/record.h
+RECORD_HEADER = struct.Struct(
+    "<4xII4xII"
+)  # length, type, and the offset and segment of synced_to: see storage/log/record.h
 RECORD_TYPES = range(1, 5)
 ALIGNMENT = 8
 REFUSED_TO_START = 1  # an exit code of quorated
@@ -122,7 +124,9 @@ class BitFlips(TableStory):
     def _flip_record(self, node: Node, among: slice) -> Steps:
         yield SERVING
         node.disk.crash(power=False)
-        records = [(path, record) for path in sorted((node.files / "log").glob("*.log")) for record in proven_records(path)]
+        records = [
+            (path, record) for path in sorted((node.files / "log").glob("*.log")) for record in proven_records(path)
+        ]
         if records:
             path, record = self.random.choice(records[among])
             with open(path, "r+b") as file:

@@ -9,8 +9,8 @@ from nemesis import logs
 from nemesis._simulated_disk import ANY_CALL, Call
 from nemesis._story import CUT, SERVING, STATUS_POLL, Steps, Story, until
 
-CALL_TIMEOUT = 1.5   # seconds; flushes and log compactions start once a second
-START_TIMEOUT = 5    # seconds
+CALL_TIMEOUT = 1.5  # seconds; flushes and log compactions start once a second
+START_TIMEOUT = 5  # seconds
 RECOVERY_CALLS = 60  # about as many file operations as a start makes
 
 
@@ -20,8 +20,8 @@ class CrashStory(Story):
 
         The victim is the leader or the first follower. It loses power after `harm`, unless that has set its `crash_kind`.
         """
-        first, outsiders = [leader, *followers[:self.majority - 1]], followers[self.majority - 1:]
-        shared = [victim, *(node for node in reversed(first) if node is not victim)][:self.majority - len(outsiders)]
+        first, outsiders = [leader, *followers[: self.majority - 1]], followers[self.majority - 1 :]
+        shared = [victim, *(node for node in reversed(first) if node is not victim)][: self.majority - len(outsiders)]
         self.split_off(outsiders)
         yield SERVING
         yield from harm(victim)
@@ -74,8 +74,14 @@ class SwapQuorum(CrashStory):
     help = "a disk of a bare majority stalls, fails or is lost, and its node then forms the only majority with the rest"
 
     def scene(self, leader: Node, followers: list[Node]) -> Steps:
-        harm, leads = self.variant((self._stall, True), (self._stall, False), (self._fail_sync, False), (self._fail_write, False),
-                                   (self._restart_unsynced, False), (self._lose_disk, False))
+        harm, leads = self.variant(
+            (self._stall, True),
+            (self._stall, False),
+            (self._fail_sync, False),
+            (self._fail_write, False),
+            (self._restart_unsynced, False),
+            (self._lose_disk, False),
+        )
         yield from self.swap_quorum(leader, followers, leader if leads else followers[0], harm)
 
     def _stall(self, node: Node) -> Steps:
@@ -119,7 +125,10 @@ class CrashPoints(SmallLogStory):
     MAX_NUMBER = 6  # of the chosen calls, and of any calls after them: about one atomic replacement of a file
 
     def scene(self, leader: Node, followers: list[Node]) -> Steps:
-        for node in (followers[-1], (self.learners or followers)[0]):  # These crashes are quick, because they need no election.
+        for node in (
+            followers[-1],
+            (self.learners or followers)[0],
+        ):  # These crashes are quick, because they need no election.
             yield from self._run_to_point(leader, node)
             self.crash_and_start(node)
             yield from self.crash_in_recovery(node)
@@ -129,15 +138,18 @@ class CrashPoints(SmallLogStory):
 
     def _run_to_point(self, leader: Node, node: Node) -> Steps:
         """Nearly all calls append to the log, so the count starts at a rarer one: in a new segment, a flush or a compaction."""
-        calls, in_new_segment = self.variant((Call.RENAME, True), (Call.RENAME, False), (Call.DIRECTORY_SYNC, False),
-                                             (Call.UNLINK, False))
+        calls, in_new_segment = self.variant(
+            (Call.RENAME, True), (Call.RENAME, False), (Call.DIRECTORY_SYNC, False), (Call.UNLINK, False)
+        )
         if not in_new_segment:
             logs.overflow(leader)
             yield STATUS_POLL
         node.disk.stop_at(calls, self.random.randint(1, 2))
         if in_new_segment:
             logs.overflow(leader)
-        if (yield from until(node.disk.has_stopped, CALL_TIMEOUT)) and (more := self.random.randint(0, self.MAX_NUMBER)):
+        if (yield from until(node.disk.has_stopped, CALL_TIMEOUT)) and (
+            more := self.random.randint(0, self.MAX_NUMBER)
+        ):
             yield from self.run_to(node, ANY_CALL, more)
 
 
@@ -145,7 +157,7 @@ class CrashAtSwitch(SmallLogStory):
     name = "crash-at-switch"
     help = "a node crashes while it installs a snapshot, or installs one as a former leader with waiting writes. It then leads"
     COMPACTION_TIMEOUT = 4  # seconds for a flush, the compaction after it, and the status after that
-    MAX_CALLS = 20          # file operations, about as many as a small transfer or the rest of an installation makes
+    MAX_CALLS = 20  # file operations, about as many as a small transfer or the rest of an installation makes
 
     def scene(self, leader: Node, followers: list[Node]) -> Steps:
         crash = self.variant(self._crash_at_switch, self._crash_around_switch, None)
@@ -167,6 +179,7 @@ class CrashAtSwitch(SmallLogStory):
 
     def _run_to_change(self, node: Node, name: str) -> Steps:
         """Stops the disk just after the rename that replaces this file."""
+
         def contents() -> bytes:
             return bytes((node.files / name).read_bytes()) if (node.files / name).exists() else b""
 
@@ -174,6 +187,7 @@ class CrashAtSwitch(SmallLogStory):
             if node.disk.has_stopped() and contents() == before:
                 node.disk.stop_at(Call.DIRECTORY_SYNC)
             return contents() != before
+
         before = contents()
         node.disk.stop_at(Call.DIRECTORY_SYNC)
         yield from until(has_changed, self.election_limit)

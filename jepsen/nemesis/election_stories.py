@@ -13,10 +13,12 @@ ROUND_TRIP = 2 * SLOW.ms / 1000  # seconds
 
 class LeaderInMinority(Story):
     name = "leader-in-minority"
-    help = "the leader keeps the learners and as many voters as it can without a majority, which is half of an even number"
+    help = (
+        "the leader keeps the learners and as many voters as it can without a majority, which is half of an even number"
+    )
 
     def scene(self, leader: Node, followers: list[Node]) -> Steps:
-        self.split_off([leader, *followers[:len(self.voters) // 2 - 1], *self.learners])
+        self.split_off([leader, *followers[: len(self.voters) // 2 - 1], *self.learners])
         yield self.election_timeout / 4
         if self.variant(False, False, True):  # It then still acts as the leader after its successor's first commits.
             leader.pause()
@@ -93,7 +95,9 @@ class Duel(Story):
 
 class FigureEight(Story):
     name = "figure-eight"
-    help = "entries of an old term reach a majority, and a rival leader then overwrites them (figure 8 of the Raft paper)"
+    help = (
+        "entries of an old term reach a majority, and a rival leader then overwrites them (figure 8 of the Raft paper)"
+    )
     # The old entries need a second to cross this link, and the new term's first entry follows them.
     NARROW = Condition("narrow", bytes_per_second=100_000)
     ENTRIES, ENTRY_BYTES = 25, 4000
@@ -111,11 +115,12 @@ class FigureEight(Story):
         if not (rival := (yield from self.next_leader())):
             return
         # These voters have the shortest logs, and need the vote of the one node that they reach. That node therefore wins.
-        voters = [node for node in followers if node is not rival][:self.majority - 1]
+        voters = [node for node in followers if node is not rival][: self.majority - 1]
         self.connect([leader, *voters], link=self.NARROW)
         yield from self.next_leader()
-        yield from until(lambda: all((node.says("durable_index") or 0) > shared for node in voters),
-                         self.election_limit, STATUS_POLL)
+        yield from until(
+            lambda: all((node.says("durable_index") or 0) > shared for node in voters), self.election_limit, STATUS_POLL
+        )
         yield SERVING
         self.connect([rival, *voters])
         for node in voters:  # They forget the commit index, which would protect the entries.
@@ -127,13 +132,19 @@ class FigureEight(Story):
 
 class OrphanChange(Story):
     name = "orphan-change"
-    help = "a membership change loses its leader half-way, overlaps with another, or is overwritten on the leader's disk"
+    help = (
+        "a membership change loses its leader half-way, overlaps with another, or is overwritten on the leader's disk"
+    )
     NO_SUCH_MEMBER = 3  # an exit code
-    OVERLAP = "50ms"    # the deadline of a second change, which must not outlive its repair
+    OVERLAP = "50ms"  # the deadline of a second change, which must not outlive its repair
 
     def scene(self, leader: Node, followers: list[Node]) -> Steps:
-        play, change = self.variant((self._overwrite, self._demotion), (self._overwrite, self._addition),
-                                    (self._interrupt, self._demotion), (self._overlap, self._demotion))
+        play, change = self.variant(
+            (self._overwrite, self._demotion),
+            (self._overwrite, self._addition),
+            (self._interrupt, self._demotion),
+            (self._overlap, self._demotion),
+        )
         for node in followers:  # The change reaches their memory, but cannot commit.
             node.disk.freeze(True)
         yield from self.command("member", *change(), at=leader, seconds=0.6 * self.election_timeout)
@@ -179,7 +190,7 @@ class OrphanChange(Story):
         yield from self._overwrite(leader, followers)
 
     def _interrupt(self, leader: Node, followers: list[Node]) -> Steps:
-        self.split_off([leader, *followers[:self.random.randrange(len(self.voters) // 2)]])
+        self.split_off([leader, *followers[: self.random.randrange(len(self.voters) // 2)]])
         for node in followers:
             node.disk.release()
         yield from self.next_leader()

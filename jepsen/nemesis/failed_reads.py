@@ -64,7 +64,7 @@ class ReadGlitch(_FailedReads):
     name = "read-glitch"
     help = "single reads of tables fail with EIO at one node, often the leader. It must neither exit nor rebuild its database"
     MAX_NUMBER = 30  # about as many reads as a flush or a start makes
-    NOTICE = 0.5     # seconds in which a running node records a failed read
+    NOTICE = 0.5  # seconds in which a running node records a failed read
 
     def inject(self, node: Node) -> Steps:
         failed = 0
@@ -106,7 +106,9 @@ class BadSector(_FailedReads):
         """Waits for earlier repairs, which a partition may delay, so that the last intact copy is never damaged."""
         while True:
             yield from self.snapshot(node)
-            if not any(map(_damage.knows_of_damage, self.cluster)) and (place := _tables.choose_place(node.files, self.random)):
+            if not any(map(_damage.knows_of_damage, self.cluster)) and (
+                place := _tables.choose_place(node.files, self.random)
+            ):
                 with contextlib.suppress(FileNotFoundError):
                     return place, _damage.bad_sector(node, place, self.random)
             yield SERVING

@@ -14,8 +14,10 @@ CALL_AT, BLOCKED_AT, PATTERN_AT = 0, NUMBER.size, 2 * NUMBER.size
 FILES = {
     "log segments": ("*/log?(/*)", CALLS),
     "tables": ("*/db-+([0-9])/@(*.sst|new-*)", CALLS),
-    "database metadata": ("*/db-+([0-9])?(/@(MANIFEST-*|CURRENT|OPTIONS-*|LOG|recent-changes*))",
-                          ("open", "write", "sync", "rename")),
+    "database metadata": (
+        "*/db-+([0-9])?(/@(MANIFEST-*|CURRENT|OPTIONS-*|LOG|recent-changes*))",
+        ("open", "write", "sync", "rename"),
+    ),
     "node files": ("*/node+([0-9])?(/+([A-Z_])?(.tmp))", ("open", "write", "sync", "rename")),
     "snapshots": ("*/snapshots?(/*)", ("open", "read", "sync", "rename", "unlink")),
 }

@@ -41,15 +41,21 @@ class CliNemesis(Nemesis):
                 self.network.heal()  # no other fault ends while this one waits
             if time.monotonic() > deadline:
                 self.work.close()
-                raise NemesisError(f"timed out after {self.TIMEOUT:g} s: {self.last_stderr.decode(errors='replace').strip()}")
+                raise NemesisError(
+                    f"timed out after {self.TIMEOUT:g} s: {self.last_stderr.decode(errors='replace').strip()}"
+                )
             time.sleep(pause)
 
     def run_command(self, *words: str, endpoints: str = "") -> Generator[float, None, None]:
         while True:
             target = endpoints or self.cluster.endpoints()
-            command: subprocess.Popen[bytes] = spawn([str(BIN / "quorate"), "--endpoints", target, *words],
-                                                     stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE,
-                                                     env={**os.environ, **self.cluster.operator})
+            command: subprocess.Popen[bytes] = spawn(
+                [str(BIN / "quorate"), "--endpoints", target, *words],
+                stdin=subprocess.DEVNULL,
+                stdout=subprocess.DEVNULL,
+                stderr=subprocess.PIPE,
+                env={**os.environ, **self.cluster.operator},
+            )
             try:
                 while command.poll() is None:
                     yield 0.05
@@ -100,11 +106,15 @@ class ReplaceAll(CliNemesis):
     always = True
     needs_spares = True
     BEGINS, ENDS = 0.1, 0.6  # shares of the test's duration
-    OVERLAP = 1.0            # seconds for which a member and its successor both run, at least
+    OVERLAP = 1.0  # seconds for which a member and its successor both run, at least
 
     @classmethod
     def unavailable(cls, cluster: Cluster) -> str | None:
-        return None if len(cluster.all_nodes) >= 2 * cluster.initial_size else "it needs a cluster with one spare node per member"
+        return (
+            None
+            if len(cluster.all_nodes) >= 2 * cluster.initial_size
+            else "it needs a cluster with one spare node per member"
+        )
 
     def begin(self) -> Fault:
         pairs = list(zip(self.some(len(self.cluster.nodes)), self.cluster.spares))

@@ -86,7 +86,7 @@ class ForeignNode(_Mistake, CliNemesis):
     hold = (5.0, 9.0)
     needs_majority = False
     ELECTION_TIMEOUT = "200ms"  # of the other cluster, which must form and recover within the fault
-    TRANSFERS = 4               # give the other cluster a higher term than most tests have reached
+    TRANSFERS = 4  # give the other cluster a higher term than most tests have reached
     strangers: Strangers | None = None
 
     def begin(self) -> Fault:
@@ -108,10 +108,14 @@ class ForeignNode(_Mistake, CliNemesis):
             stopped.kill()
         listen_at(intruder, node.peer_port)
         for other in self.foreign.values():
-            other.routes = self.routes(other, self.cluster if other is intruder and dials_members else self.foreign.values())
+            other.routes = self.routes(
+                other, self.cluster if other is intruder and dials_members else self.foreign.values()
+            )
             other.start()
         others = self.foreign.keys() - {node.id}
-        yield from self.expect_rejection([node.id], others if dials_members else set(), (time.monotonic() + self.ends_at) / 2)
+        yield from self.expect_rejection(
+            [node.id], others if dials_members else set(), (time.monotonic() + self.ends_at) / 2
+        )
         intruder.kill()
         node.start()  # The other cluster keeps dialling this address.
         yield from self.expect_rejection(others, {node.id}, self.ends_at)
@@ -123,7 +127,9 @@ class ForeignNode(_Mistake, CliNemesis):
             for dialler in diallers:
                 for peer in self.foreign[dialler].says("peers") or ():
                     if peer["connected"] and peer["id"] in members:
-                        raise Intrusion(f"node {peer['id']} accepted a connection from node {dialler} of another cluster")
+                        raise Intrusion(
+                            f"node {peer['id']} accepted a connection from node {dialler} of another cluster"
+                        )
 
     @staticmethod
     def routes(node: Node, targets: Iterable[Node]) -> dict[int, str]:
@@ -156,12 +162,18 @@ class ForeignNode(_Mistake, CliNemesis):
 
 class Renumber(_Mistake, CliNemesis):
     name = "renumber"
-    help = "all members restart at new peer addresses with an edited --cluster, one joins again, and `member move` follows"
+    help = (
+        "all members restart at new peer addresses with an edited --cluster, one joins again, and `member move` follows"
+    )
     EARLY_JOIN_STEPS = 60  # of run_command(): about 3 s, in which the recorded addresses are still outdated
 
     @classmethod
     def unavailable(cls, cluster: Cluster) -> str | None:
-        return PROXY_HIDES_ADDRESSES if cluster.network and cluster.network.backend == "proxy" else super().unavailable(cluster)
+        return (
+            PROXY_HIDES_ADDRESSES
+            if cluster.network and cluster.network.backend == "proxy"
+            else super().unavailable(cluster)
+        )
 
     def begin(self) -> Fault:
         for node in self.cluster:
@@ -177,7 +189,9 @@ class Renumber(_Mistake, CliNemesis):
             node.peer_port = port
         for node in self.cluster:
             node.members = member_list(self.cluster)
-            node.routes = {to: f"{route.rpartition(':')[0]}:{self.cluster[to].peer_port}" for to, route in node.routes.items()}
+            node.routes = {
+                to: f"{route.rpartition(':')[0]}:{self.cluster[to].peer_port}" for to, route in node.routes.items()
+            }
         if self.network:
             self.network.update_peer_ports(self.cluster)
 

@@ -17,9 +17,11 @@ class Upgrade(Nemesis):
     opens its data. A node that fails at this exits, which the runner reports."""
 
     name = "upgrade"
-    help = "for the whole test, 60 s at least: nodes of an older release (--old) are upgraded one by one, and rolled back"
+    help = (
+        "for the whole test, 60 s at least: nodes of an older release (--old) are upgraded one by one, and rolled back"
+    )
     always = True
-    DOWNTIME = 1.5   # seconds, enough that the node needs a snapshot under small-logs
+    DOWNTIME = 1.5  # seconds, enough that the node needs a snapshot under small-logs
     SETTLE_TIME = 1.0  # seconds with all nodes up before the next restart
 
     @classmethod

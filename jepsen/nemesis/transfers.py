@@ -37,9 +37,9 @@ class Mtu(_Links):
     needs = ("mtu",)
     needs_quorate = True
     hold = (10.0, 18.0)  # often longer than the 15 s within which a leader must give way
-    MAX_PACKET = 4000    # bytes: a TLS handshake fits
+    MAX_PACKET = 4000  # bytes: a TLS handshake fits
     LEADER_SHARE = 0.75
-    INTERVAL = 1.0       # seconds between large writes
+    INTERVAL = 1.0  # seconds between large writes
 
     @classmethod
     def unavailable(cls, cluster: Cluster) -> str | None:
@@ -79,7 +79,11 @@ class Silence(_Links):
         pairs, nodes, which = self.about_a_node()
         clients = [(CLIENTS, node) for node in nodes if (CLIENTS, node) in self.network.state()]
         acknowledged = self.network.backend == "proxy" and self.random.random() < 0.5
-        self.network.set(dict.fromkeys(pairs, Condition("silent"))
-                         | dict.fromkeys(clients, Condition("silent", acknowledged=acknowledged)))
-        of_clients = ", including those of clients" + (", whose data a proxy still acknowledges" if acknowledged else "")
+        self.network.set(
+            dict.fromkeys(pairs, Condition("silent"))
+            | dict.fromkeys(clients, Condition("silent", acknowledged=acknowledged))
+        )
+        of_clients = ", including those of clients" + (
+            ", whose data a proxy still acknowledges" if acknowledged else ""
+        )
         return Fault(nodes, f"{which}: open connections go silent{of_clients if clients else ''}")

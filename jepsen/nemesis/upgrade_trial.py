@@ -14,11 +14,11 @@ from wire import Connection, NotSent
 Steps = Iterator[float]  # the seconds to wait, during which other faults continue
 Status = dict[str, Any]
 
-POLL = 0.15        # seconds
-PATIENCE = 90      # seconds for any one condition
-TRIAL = 2.0        # seconds that each phase lasts after its restarts, at least
+POLL = 0.15  # seconds
+PATIENCE = 90  # seconds for any one condition
+TRIAL = 2.0  # seconds that each phase lasts after its restarts, at least
 FINAL_TRIAL = 8.0  # the same for the last phase, in which the clients begin to use new features
-ENTRIES = 100      # that every node must apply meanwhile
+ENTRIES = 100  # that every node must apply meanwhile
 
 
 class UpgradeTrial(Nemesis):
@@ -61,7 +61,11 @@ class UpgradeTrial(Nemesis):
         yield from self._await("a leader that all nodes follow", self._is_settled)
         held = self._statuses[0]["feature_version"]
         yield from self._try_out(old, None, held, TRIAL)
-        for self._phase, binary, hold in (("upgrade", new, held), ("rollback", old, None), ("second upgrade", new, held)):
+        for self._phase, binary, hold in (
+            ("upgrade", new, held),
+            ("rollback", old, None),
+            ("second upgrade", new, held),
+        ):
             yield from self._restart_each(binary, hold)
             yield from self._try_out(binary, hold, held, TRIAL)
         self._phase = "release"
@@ -89,9 +93,13 @@ class UpgradeTrial(Nemesis):
         """A feature version never falls, so the check at the end covers the whole phase."""
         yield from self._await("every node's status", self._fetch_statuses)
         first, until = max(one["applied"] for one in self._statuses), time.monotonic() + seconds
-        yield from self._await("a network fault (add -n partitions)", lambda: self._broke_links and time.monotonic() > until)
-        yield from self._await(f"{ENTRIES} writes on every node",
-                               lambda: self._is_settled() and all(one["applied"] >= first + ENTRIES for one in self._statuses))
+        yield from self._await(
+            "a network fault (add -n partitions)", lambda: self._broke_links and time.monotonic() > until
+        )
+        yield from self._await(
+            f"{ENTRIES} writes on every node",
+            lambda: self._is_settled() and all(one["applied"] >= first + ENTRIES for one in self._statuses),
+        )
         for node, status in zip(self.cluster, self._statuses):
             check_node(node, status, binary, hold, version)
         release = self._statuses[0]["version"]
@@ -104,7 +112,9 @@ class UpgradeTrial(Nemesis):
     def _is_settled(self) -> bool:
         """Only a settled cluster could raise its feature version."""
         return self._fetch_statuses() and any(
-            one["role"] == "leader" and all(peer.get("state") == "replicate" for peer in one["peers"]) for one in self._statuses)
+            one["role"] == "leader" and all(peer.get("state") == "replicate" for peer in one["peers"])
+            for one in self._statuses
+        )
 
     def _has_newest_version(self) -> bool:
         """Asks a node what its release supports, because two releases can have the same feature version."""

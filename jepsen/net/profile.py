@@ -11,14 +11,14 @@ NAMED = {"regions": "A-B=65ms,A-C=80ms,B-C=140ms"}
 MAX_REGIONS = 5
 MAX_ROUND_TRIP_MS = 500
 DEFAULT_ELECTION_TIMEOUT_MS = 500  # of quorated
-ELECTION_ROUND_TRIPS = 3           # the shortest election timeout, in longest round trips
+ELECTION_ROUND_TRIPS = 3  # the shortest election timeout, in longest round trips
 LINK = re.compile(r"(\w{1,16})-(\w{1,16})=(.*)", re.ASCII)
 
 
 @dataclass(frozen=True)
 class Profile:
-    text: str                          # as the user wrote it
-    regions: tuple[str, ...]           # in the order of their first mention
+    text: str  # as the user wrote it
+    regions: tuple[str, ...]  # in the order of their first mention
     links: dict[frozenset[str], float]  # round trips in milliseconds
 
     def round_trip_ms(self, one: str, other: str) -> float:
@@ -58,8 +58,10 @@ def parse(text: str) -> Profile:
 def _parse_link(item: str) -> tuple[str, str, float]:
     link = LINK.fullmatch(item)
     if not link or link[1] == link[2]:
-        raise ValueError(f"'{item}' is not a round trip between two regions, such as A-B=65ms. "
-                         "A region's name has 1 to 16 letters, digits or underscores")
+        raise ValueError(
+            f"'{item}' is not a round trip between two regions, such as A-B=65ms. "
+            "A region's name has 1 to 16 letters, digits or underscores"
+        )
     ms = round(quantity.seconds(link[3]) * 1000, 3)
     if ms > MAX_ROUND_TRIP_MS:
         raise ValueError(f"'{item}' is out of range: a round trip is at most {MAX_ROUND_TRIP_MS}ms")

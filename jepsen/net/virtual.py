@@ -34,14 +34,24 @@ class VirtualNetwork(Network):
     def _apply(self, changed: dict[tuple[int, int], Condition]) -> None:
         for (a, b), link in changed.items():
             passage = {"cut": REJECTED, "blackhole": DROPPED}.get(link.kind, OPEN)
-            simulated.call("SetLink", a, b, passage, round(link.ms * 1000), round(link.jitter * 1000), round(link.share * 1e6),
-                           link.bytes_per_second)
+            simulated.call(
+                "SetLink",
+                a,
+                b,
+                passage,
+                round(link.ms * 1000),
+                round(link.jitter * 1000),
+                round(link.share * 1e6),
+                link.bytes_per_second,
+            )
             if link.max_packet:
                 simulated.call("SetMaxPacket", a, b, link.max_packet)
             if link.acknowledged:
                 raise Unsupported("only the proxy network acknowledges data on silent connections")
             if link.kind == "silent" and b != CLIENTS:
-                simulated.call("SilenceConnections", a, (self._peer_ports if a in self.nodes else self._client_ports)[b])
+                simulated.call(
+                    "SilenceConnections", a, (self._peer_ports if a in self.nodes else self._client_ports)[b]
+                )
 
     def carried_bytes(self, a: int, b: int) -> int:
         return 1000 * simulated.call("CarriedKilobytes", a, b)

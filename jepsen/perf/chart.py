@@ -34,7 +34,7 @@ class Scale:
         self.high = math.ceil(math.log2(max([2, *ratios])))
 
     def ticks(self) -> list[float]:
-        return [2.0 ** power for power in range(self.low, self.high + 1)]
+        return [2.0**power for power in range(self.low, self.high + 1)]
 
     def x(self, ratio: float) -> int:
         return round(LEFT + (WIDTH - LEFT - RIGHT) * (math.log2(ratio) - self.low) / (self.high - self.low))
@@ -51,7 +51,10 @@ def rectangle(kind: str, x: int, y: int, width: int, height: int) -> str:
 def draw_bar(bar: Bar, scale: Scale, y: int) -> list[str]:
     left, right = sorted((scale.x(1), scale.x(bar.ratio)))
     digits = 0 if bar.ratio >= 10 else 1 if bar.ratio >= 2 else 2
-    return [rectangle(bar.peer, left, y + 1, max(2, right - left), BAR - 2), text(right + 6, y + 12, f"{bar.ratio:.{digits}f}×")]
+    return [
+        rectangle(bar.peer, left, y + 1, max(2, right - left), BAR - 2),
+        text(right + 6, y + 12, f"{bar.ratio:.{digits}f}×"),
+    ]
 
 
 def draw(bars: list[Bar]) -> str:
@@ -64,13 +67,25 @@ def draw(bars: list[Bar]) -> str:
             shapes += draw_bar(bar, scale, y)
             y += BAR
         y += GAP
-    frame = [rectangle("back", 0, 0, WIDTH, y + BOTTOM),
-             '<text class="title" x="16" y="26">Advantage of Quorate over each system (above 1×, Quorate is better)</text>']
+    frame = [
+        rectangle("back", 0, 0, WIDTH, y + BOTTOM),
+        '<text class="title" x="16" y="26">Advantage of Quorate over each system (above 1×, Quorate is better)</text>',
+    ]
     for x, (peer, words) in zip((16, LEFT), LEGEND.items()):
         frame += [rectangle(peer, x, 41, 12, 12), text(x + 18, 52, words)]
     for tick in scale.ticks():
         x = scale.x(tick)
-        frame += [f'<line class="{"equal" if tick == 1 else "grid"}" x1="{x}" y1="{TOP - 6}" x2="{x}" y2="{y}"/>',
-                  text(x, y + 18, f"{tick:g}×" if tick >= 1 else f"1/{1 / tick:g}", "middle")]
-    return "\n".join([f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{y + BOTTOM}" '
-                      f'viewBox="0 0 {WIDTH} {y + BOTTOM}">', f"<style>{STYLE}</style>", *frame, *shapes, "</svg>\n"])
+        frame += [
+            f'<line class="{"equal" if tick == 1 else "grid"}" x1="{x}" y1="{TOP - 6}" x2="{x}" y2="{y}"/>',
+            text(x, y + 18, f"{tick:g}×" if tick >= 1 else f"1/{1 / tick:g}", "middle"),
+        ]
+    return "\n".join(
+        [
+            f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{y + BOTTOM}" '
+            f'viewBox="0 0 {WIDTH} {y + BOTTOM}">',
+            f"<style>{STYLE}</style>",
+            *frame,
+            *shapes,
+            "</svg>\n",
+        ]
+    )

@@ -42,20 +42,23 @@ class Command:
         buffer, tail, size, peak, sampled = bytearray(PIPE_BYTES), b"", 0, 0.0, 0.0
         with tempfile.TemporaryFile() as errors, self.stdin.open("rb") as stdin:
             began = time.monotonic()
-            with subprocess.Popen(DIE_WITH_PARENT + words, stdin=stdin, stdout=subprocess.PIPE, stderr=errors,
-                                  pipesize=PIPE_BYTES) as process:
+            with subprocess.Popen(
+                DIE_WITH_PARENT + words, stdin=stdin, stdout=subprocess.PIPE, stderr=errors, pipesize=PIPE_BYTES
+            ) as process:
                 assert process.stdout
                 while count := os.readv(process.stdout.fileno(), [buffer]):
                     if abandon():
                         process.kill()
                         return {}
                     size += count
-                    tail = (tail + buffer[max(0, count - TAIL_BYTES):count])[-TAIL_BYTES:]
+                    tail = (tail + buffer[max(0, count - TAIL_BYTES) : count])[-TAIL_BYTES:]
                     if time.monotonic() > sampled + SAMPLE_SECONDS:
                         peak, sampled = max(peak, peak_mib(process.pid)), time.monotonic()
             seconds = time.monotonic() - began
             errors.seek(0)
             if process.returncode != 0 or size < self.min_bytes or self.ending.encode() not in tail:
-                raise ClusterError(f"{' '.join(words)} failed or was incomplete. It exited with code {process.returncode} after "
-                                   f"{size:,} bytes of output:\n{(tail[-200:] + errors.read()).decode(errors='replace')}")
+                raise ClusterError(
+                    f"{' '.join(words)} failed or was incomplete. It exited with code {process.returncode} after "
+                    f"{size:,} bytes of output:\n{(tail[-200:] + errors.read()).decode(errors='replace')}"
+                )
         return {"seconds": seconds, "client_mib": peak}

@@ -49,8 +49,10 @@ class EtcdCount(EtcdRow):
 
     def verdicts(self) -> list[Verdict]:
         """etcd keeps all keys in memory, whereas a first call reads them from Quorate's tables."""
-        return [self.against_etcd(case, "CPU", "server_cpu_us", 2 if case.endswith(FIRST) else 1, at_most=True)
-                for case in self.figures]
+        return [
+            self.against_etcd(case, "CPU", "server_cpu_us", 2 if case.endswith(FIRST) else 1, at_most=True)
+            for case in self.figures
+        ]
 
     def put_and_count(self, client: Any, call: str) -> None:
         client.call("Put", key="other", value="1")

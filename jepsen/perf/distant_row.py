@@ -69,8 +69,11 @@ class Distant(EtcdRow):
         """The updates go first, so that their compactions do not remove the history of the other loads."""
         for system in systems:
             run(Updates(clients=4).command(system, 0))
-        loads: dict[str, Load | Updates] = {UPDATES: Updates(), LOCKS: Load("lock", 64, 0, 16, 9),
-                                            PUTS: Load("put", 256, self.options.value_size, self.options.keys, 9)}
+        loads: dict[str, Load | Updates] = {
+            UPDATES: Updates(),
+            LOCKS: Load("lock", 64, 0, 16, 9),
+            PUTS: Load("put", 256, self.options.value_size, self.options.keys, 9),
+        }
         for title, load in loads.items():
             parse = parse_updates if title == UPDATES else parse_round
             seconds = max(self.options.seconds, MIN_SECONDS)

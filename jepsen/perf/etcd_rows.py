@@ -31,9 +31,18 @@ class Load:
     leader_only: bool = False
 
     def command(self, system: Any, seconds: float) -> list[object]:
-        ports = system.ports_from_leader()[:1 if self.leader_only else None]
-        return [PEER_LOAD, "etcd", ",".join(map(str, ports)), self.workload, self.clients, seconds, self.value_size, self.size,
-                self.connections]
+        ports = system.ports_from_leader()[: 1 if self.leader_only else None]
+        return [
+            PEER_LOAD,
+            "etcd",
+            ",".join(map(str, ports)),
+            self.workload,
+            self.clients,
+            seconds,
+            self.value_size,
+            self.size,
+            self.connections,
+        ]
 
 
 class EtcdPort(Quorate):
@@ -83,8 +92,10 @@ class EtcdRow(Row):
     def summarize(self) -> None:
         for case, results in self.figures.items():
             for name, runs in results.items():
-                self.say(f"{case}, {name}: " + "  ".join(f"{figure} {number(rounds.median(results, name, figure))}"
-                                                         for figure in runs[0]))
+                self.say(
+                    f"{case}, {name}: "
+                    + "  ".join(f"{figure} {number(rounds.median(results, name, figure))}" for figure in runs[0])
+                )
 
     def measure_on(self, systems: list[Any]) -> None:
         for system in systems:
@@ -130,12 +141,16 @@ def parse_round(output: str, server_cpu: float, client_cpu: float) -> Figures:
         raise ClusterError(f"requests failed, so the figures are meaningless: {output}")
     names = {"ops/s": "ops_per_sec", "p50us": "p50_us", "p99us": "p99_us", "total": "operations"}
     return {name: got[printed] for printed, name in names.items() if printed in got} | {
-        "server_cpu_us": 1e6 * server_cpu / got["total"], "client_cpu_us": 1e6 * client_cpu / got["total"]}
+        "server_cpu_us": 1e6 * server_cpu / got["total"],
+        "client_cpu_us": 1e6 * client_cpu / got["total"],
+    }
 
 
 def placements(workload: str, clients: int, value_size: int, keys: int, connections: int) -> dict[str, Load]:
-    return {"all nodes": Load(workload, clients, value_size, keys, connections),
-            "leader only": Load(workload, clients, value_size, keys, connections, leader_only=True)}
+    return {
+        "all nodes": Load(workload, clients, value_size, keys, connections),
+        "leader only": Load(workload, clients, value_size, keys, connections, leader_only=True),
+    }
 
 
 def with_fleet(cases: dict[str, Load]) -> dict[str, Load]:
@@ -174,8 +189,10 @@ class EtcdWatch(EtcdRow):
     targets = (("p99 latency", "p99_us", 1, True),)
 
     def cases(self) -> dict[str, Load]:
-        return {"one prefix": Load("watch-prefix", 1000, self.options.value_size, 20, 99),
-                "own keys": Load("watch-keys", 1000, self.options.value_size, 1000, 99)}
+        return {
+            "one prefix": Load("watch-prefix", 1000, self.options.value_size, 20, 99),
+            "own keys": Load("watch-keys", 1000, self.options.value_size, 1000, 99),
+        }
 
     def preload(self, system: Any, load: Load) -> None:
         """The watched keys are created by the load."""
@@ -206,8 +223,10 @@ class EtcdResume(Row):
                     for system, start in zip(systems, starts):
                         results[system.name].append(self.resume(system, start))
                 for name in results:
-                    self.say(f"{case}, {name}: {number(rounds.median(results, name, 'seconds'))} s, "
-                             f"server CPU {number(rounds.median(results, name, 'server_cpu_s'))} s")
+                    self.say(
+                        f"{case}, {name}: {number(rounds.median(results, name, 'seconds'))} s, "
+                        f"server CPU {number(rounds.median(results, name, 'server_cpu_s'))} s"
+                    )
 
     @staticmethod
     def connect(system: Any) -> Any:
@@ -216,10 +235,12 @@ class EtcdResume(Row):
     def write_changes(self, system: Any) -> int:
         """Returns the first revision. The last changes are those of the watched keys."""
         watches, batch = self.size(10_000), 100
-        keys = [f"host/{n % watches:05}/status" for n in range(10 * watches)] + [f"host/{n:05}/config" for n in range(watches)]
+        keys = [f"host/{n % watches:05}/status" for n in range(10 * watches)] + [
+            f"host/{n:05}/config" for n in range(watches)
+        ]
         puts = [{"request_put": {"key": key, "value": "v" * 100}} for key in keys]
         with self.connect(system) as client:
-            replies = [client.call("Txn", success=puts[at:at + batch]) for at in range(0, len(puts), batch)]
+            replies = [client.call("Txn", success=puts[at : at + batch]) for at in range(0, len(puts), batch)]
         return int(replies[0].header.revision)
 
     def resume(self, system: Any, start: int) -> Figures:
@@ -241,8 +262,12 @@ class EtcdResume(Row):
             return {"seconds": time.monotonic() - began, "server_cpu_s": system.usage.cpu() - cpu}
 
     def verdicts(self) -> list[Verdict]:
-        return [target(self.name, f"{case}: time / etcd", rounds.ratio(results, "quorate", "etcd", "seconds"), 2, at_most=True)
-                for case, results in self.figures.items()]
+        return [
+            target(
+                self.name, f"{case}: time / etcd", rounds.ratio(results, "quorate", "etcd", "seconds"), 2, at_most=True
+            )
+            for case, results in self.figures.items()
+        ]
 
 
 ETCD_ROWS = [EtcdPuts, EtcdGets, EtcdList, EtcdWatch, EtcdResume]

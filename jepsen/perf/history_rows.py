@@ -28,9 +28,13 @@ def ask(system: Quorate, *words: str) -> Any:
     return json.loads(run([*system.cli(), "--json", *words])[0])
 
 
-def bench(system: Quorate, load: tuple[str, int, int], flags: Sequence[object] = (), keys: int | None = None) -> Figures:
+def bench(
+    system: Quorate, load: tuple[str, int, int], flags: Sequence[object] = (), keys: int | None = None
+) -> Figures:
     """Runs without a warm-up, so that the number of operations is exact."""
-    result = json.loads(run(system.command(*load, system.options.seconds, keys=keys, flags=["--no-preload", *flags]))[0])
+    result = json.loads(
+        run(system.command(*load, system.options.seconds, keys=keys, flags=["--no-preload", *flags]))[0]
+    )
     if result["errors"] or result["not_found"] or not result["ops"]:
         raise ClusterError(f"{load[0]}: requests failed, so the figures are meaningless: {json.dumps(result)}")
     return {name: result[name] for name in ("ops", "ops_per_sec", "p50_us", "p99_us")}
@@ -46,8 +50,9 @@ class RoundsRow(Row):
 
     def summarize(self) -> None:
         for case in self.figures:
-            rate, p50, cpu = (number(rounds.median(self.figures, case, name))
-                              for name in ("ops_per_sec", "p50_us", "server_cpu_us"))
+            rate, p50, cpu = (
+                number(rounds.median(self.figures, case, name)) for name in ("ops_per_sec", "p50_us", "server_cpu_us")
+            )
             self.say(f"{case}: {rate} per second, p50 {p50} us, server CPU {cpu} us per operation")
 
     def ratio(self, what: str, over: str, under: str, figure: str, bound: float, at_most: bool = True) -> Verdict:
@@ -61,7 +66,9 @@ class HistoryPuts(RoundsRow):
 
     def measure(self, with_etcd: bool) -> None:
         with contextlib.ExitStack() as stack:
-            systems: dict[str, Any] = {case: stack.enter_context(Quorate(self.options)) for case in ("outside", "inside")}
+            systems: dict[str, Any] = {
+                case: stack.enter_context(Quorate(self.options)) for case in ("outside", "inside")
+            }
             for system in systems.values():
                 system.cluster.enable_history(PREFIX, "1s")  # so that removal competes with the load
             if self.options.baseline:
@@ -102,12 +109,18 @@ class HistoryPuts(RoundsRow):
     @staticmethod
     def remove_history(system: Quorate) -> None:
         ask(system, "history", "compact")
-        wait_until(lambda: (status := ask(system, "history", "status"))["removed_below"] >= status["floor"], 300,
-                   "the old versions were not removed", interval=0.1)
+        wait_until(
+            lambda: (status := ask(system, "history", "status"))["removed_below"] >= status["floor"],
+            300,
+            "the old versions were not removed",
+            interval=0.1,
+        )
 
     def verdicts(self) -> list[Verdict]:
-        return [self.ratio("server CPU: outside the prefix / baseline", "outside", "baseline", "server_cpu_us", 1.02),
-                self.ratio("throughput: inside the prefix / etcd", "inside", "etcd", "ops_per_sec", 3, at_most=False)]
+        return [
+            self.ratio("server CPU: outside the prefix / baseline", "outside", "baseline", "server_cpu_us", 1.02),
+            self.ratio("throughput: inside the prefix / etcd", "inside", "etcd", "ops_per_sec", 3, at_most=False),
+        ]
 
 
 class AsOfGets(RoundsRow):
@@ -134,18 +147,24 @@ class AsOfGets(RoundsRow):
 
     def write_versions(self, system: Quorate) -> int:
         """Returns the index of the first version."""
-        values = [str(version).encode().ljust(self.options.value_size) for version in range(1 + self.size(self.VERSIONS))]
+        values = [
+            str(version).encode().ljust(self.options.value_size) for version in range(1 + self.size(self.VERSIONS))
+        ]
         requests = [(wire.WRITE, wire.encode((1, 30_000)), wire.put_command(self.KEY, value)) for value in values]
         with wire.Connection(system.cluster.leader().address, timeout=60) as connection:
-            replies = [reply for at in range(0, len(requests), 200) for reply in connection.call_many(requests[at:at + 200])]
+            replies = [
+                reply for at in range(0, len(requests), 200) for reply in connection.call_many(requests[at : at + 200])
+            ]
             first = int(replies[0].certificate.applied_index)
             if not all(reply.ok for reply in replies) or connection.get(self.KEY, wire.as_of(first)).value != values[0]:
                 raise ClusterError("the versions were not all written, or the first one cannot be read")
         return first
 
     def verdicts(self) -> list[Verdict]:
-        return [self.ratio("p50 latency of one client: as-of / current", "as-of", "current", "p50_us", 3),
-                self.ratio("server CPU per get: as-of / current", "as-of", "current", "server_cpu_us", 3)]
+        return [
+            self.ratio("p50 latency of one client: as-of / current", "as-of", "current", "p50_us", 3),
+            self.ratio("server CPU per get: as-of / current", "as-of", "current", "server_cpu_us", 3),
+        ]
 
 
 def disk_bytes(directory: pathlib.Path) -> int:
@@ -159,8 +178,12 @@ def disk_bytes(directory: pathlib.Path) -> int:
 
 def thirds(samples: list[Figures], figure: str) -> list[float]:
     """The mean of each third of the run. Means hide the sawtooth of flushes and compactions."""
-    return [statistics.fmean(sample[figure] for sample in samples[len(samples) * part // 3:len(samples) * (part + 1) // 3])
-            for part in range(3)]
+    return [
+        statistics.fmean(
+            sample[figure] for sample in samples[len(samples) * part // 3 : len(samples) * (part + 1) // 3]
+        )
+        for part in range(3)
+    ]
 
 
 class HistorySoak(Row):
@@ -185,19 +208,31 @@ class HistorySoak(Row):
                 samples.append({"seconds": round(time.monotonic() - began, 1), **self.sample(system)})
             load.wait()
             peak = max(peak_mib(node.process.pid) for node in system.cluster)
-        self.figures = {"minutes": options.minutes, "retention_s": options.history_retention, "samples": samples,
-                        "budget_mib": self.BUDGET_MIB, "peak_resident_mib": round(peak, 2),
-                        "offered_per_sec": options.history_rate, **{name: load.total[name] for name in ("ops_per_sec", "errors")}}
-        self.say(f"{load.total['ops_per_sec']:,.0f} puts per second, {load.total['errors']} errors, retention {retention}")
+        self.figures = {
+            "minutes": options.minutes,
+            "retention_s": options.history_retention,
+            "samples": samples,
+            "budget_mib": self.BUDGET_MIB,
+            "peak_resident_mib": round(peak, 2),
+            "offered_per_sec": options.history_rate,
+            **{name: load.total[name] for name in ("ops_per_sec", "errors")},
+        }
+        self.say(
+            f"{load.total['ops_per_sec']:,.0f} puts per second, {load.total['errors']} errors, retention {retention}"
+        )
         for figure, title in self.FIGURES.items():
-            self.say(f"{title} of the largest node, by thirds of the run: {', '.join(map(number, thirds(samples, figure)))} MiB")
+            self.say(
+                f"{title} of the largest node, by thirds of the run: {', '.join(map(number, thirds(samples, figure)))} MiB"
+            )
 
     @staticmethod
     def sample(system: Quorate) -> Figures:
         system.cluster.check_alive()
-        sizes = {"disk_mib": max(disk_bytes(node.data_dir) for node in system.cluster),
-                 "resident_mib": max(node.usage()[1] for node in system.cluster),
-                 "history_mib": ask(system, "history", "status", "--read", "eventual")["bytes"]}
+        sizes = {
+            "disk_mib": max(disk_bytes(node.data_dir) for node in system.cluster),
+            "resident_mib": max(node.usage()[1] for node in system.cluster),
+            "history_mib": ask(system, "history", "status", "--read", "eventual")["bytes"],
+        }
         return {name: round(size / MIB, 2) for name, size in sizes.items()}
 
     def verdicts(self) -> list[Verdict]:
@@ -207,8 +242,16 @@ class HistorySoak(Row):
             _, middle, last = thirds(self.figures["samples"], figure)
             growth = last / middle if middle else None
             found.append(target(self.name, f"{title}: last third / middle third", growth, self.LEVEL, at_most=True))
-        found.append(target(self.name, "peak resident memory", self.figures["peak_resident_mib"], self.BUDGET_MIB, at_most=True,
-                            unit=" MiB"))
+        found.append(
+            target(
+                self.name,
+                "peak resident memory",
+                self.figures["peak_resident_mib"],
+                self.BUDGET_MIB,
+                at_most=True,
+                unit=" MiB",
+            )
+        )
         return found
 
 

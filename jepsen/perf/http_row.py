@@ -56,10 +56,12 @@ class Http(Row):
         def native(kind: str) -> float:
             return float(system.load(kind, CONNECTIONS, CONNECTIONS, self.options.seconds, keys=KEYS)["ops_per_sec"])
 
-        return {"native_gets": lambda: native("get strong"),
-                "gets": lambda: self.wrk(leader.http_port, [f"GET /v1/keys/{key} " for key in KEY_NAMES]),
-                "native_puts": lambda: native("put"),
-                "puts": lambda: self.wrk(leader.http_port, [f"PUT /v1/keys/{key} {value}" for key in KEY_NAMES])}
+        return {
+            "native_gets": lambda: native("get strong"),
+            "gets": lambda: self.wrk(leader.http_port, [f"GET /v1/keys/{key} " for key in KEY_NAMES]),
+            "native_puts": lambda: native("put"),
+            "puts": lambda: self.wrk(leader.http_port, [f"PUT /v1/keys/{key} {value}" for key in KEY_NAMES]),
+        }
 
     def loads_of_etcd(self, system: Etcd) -> dict[str, Callable[[], float]]:
         value = to_base64("x" * self.options.value_size)
@@ -72,8 +74,20 @@ class Http(Row):
             lines, script = pathlib.Path(directory, "requests"), pathlib.Path(directory, "script.lua")
             lines.write_text("\n".join(requests) + "\n")
             script.write_text(SCRIPT.format(lines=lines))
-            out = run(["wrk", "--threads", 1, "--connections", CONNECTIONS, "--duration", max(1, round(self.options.seconds)),
-                       "--script", script, f"http://127.0.0.1:{port}"])[0]
+            out = run(
+                [
+                    "wrk",
+                    "--threads",
+                    1,
+                    "--connections",
+                    CONNECTIONS,
+                    "--duration",
+                    max(1, round(self.options.seconds)),
+                    "--script",
+                    script,
+                    f"http://127.0.0.1:{port}",
+                ]
+            )[0]
         rate = re.search(r"Requests/sec:\s+(\S+)", out)
         if rate is None or "Non-2xx" in out or "Socket errors" in out:
             raise ClusterError(f"not all of wrk's requests succeeded:\n{out}")
@@ -85,6 +99,8 @@ class Http(Row):
         return float(statistics.median(a / b for a, b in zip(self.figures[name], self.figures[baseline])))
 
     def verdicts(self) -> list[Verdict]:
-        return [Verdict(self.name, "gets, relative to the native protocol", self.ratio("gets", "native_gets"), 0.5, 0.75),
-                Verdict(self.name, "puts, relative to the native protocol", self.ratio("puts", "native_puts"), None, 0.75),
-                Verdict(self.name, "puts, relative to etcd's JSON gateway", self.ratio("puts", "etcd_puts"), 10, 10)]
+        return [
+            Verdict(self.name, "gets, relative to the native protocol", self.ratio("gets", "native_gets"), 0.5, 0.75),
+            Verdict(self.name, "puts, relative to the native protocol", self.ratio("puts", "native_puts"), None, 0.75),
+            Verdict(self.name, "puts, relative to etcd's JSON gateway", self.ratio("puts", "etcd_puts"), 10, 10),
+        ]

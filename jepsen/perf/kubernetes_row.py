@@ -65,9 +65,13 @@ class Kubernetes(EtcdRow):
 
     def verdicts(self) -> list[Verdict]:
         equal = self.figures[EQUAL_RATE]
-        served = min(rounds.median(equal, name, "ops_per_sec") / rounds.median(equal, name, "offered_per_sec") for name in equal)
-        return [self.against_etcd(SATURATED, "throughput", "ops_per_sec", 3.5, at_most=False),
-                self.against_etcd(SATURATED, "event p99", "event_p99_us", 1, at_most=True),
-                self.against_etcd(EQUAL_RATE, "write p99", "p99_us", 1, at_most=True),
-                self.against_etcd(EQUAL_RATE, "event p99", "event_p99_us", 1, at_most=True),
-                target(self.name, f"{EQUAL_RATE}: share that all systems served", 100 * served, 95, unit=" %")]
+        served = min(
+            rounds.median(equal, name, "ops_per_sec") / rounds.median(equal, name, "offered_per_sec") for name in equal
+        )
+        return [
+            self.against_etcd(SATURATED, "throughput", "ops_per_sec", 3.5, at_most=False),
+            self.against_etcd(SATURATED, "event p99", "event_p99_us", 1, at_most=True),
+            self.against_etcd(EQUAL_RATE, "write p99", "p99_us", 1, at_most=True),
+            self.against_etcd(EQUAL_RATE, "event p99", "event_p99_us", 1, at_most=True),
+            target(self.name, f"{EQUAL_RATE}: share that all systems served", 100 * served, 95, unit=" %"),
+        ]

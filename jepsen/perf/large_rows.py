@@ -19,8 +19,12 @@ HOT_KEYS = 1000
 
 
 def keys_needed(options: Namespace) -> int:
-    return int(max(options.cold_keys if "cold" in options.rows else 0,
-                   LARGE_FACTOR * options.records if "big-scan" in options.rows else 0))
+    return int(
+        max(
+            options.cold_keys if "cold" in options.rows else 0,
+            LARGE_FACTOR * options.records if "big-scan" in options.rows else 0,
+        )
+    )
 
 
 def scan_command(system: Quorate, records: int) -> Command:
@@ -36,16 +40,30 @@ def time_scan(system: Quorate, records: int) -> Figures:
     before = peak_mib(server)
     figures = command.time()
     after = peak_mib(server)
-    return figures | {"us_per_record": 1e6 * figures["seconds"] / records, "server_mib": after,
-                      "server_growth_mib": after - before}
+    return figures | {
+        "us_per_record": 1e6 * figures["seconds"] / records,
+        "server_mib": after,
+        "server_growth_mib": after - before,
+    }
 
 
 def point_reads(system: Quorate) -> Figures:
     """An open loop, so that a stall delays every read that was due during it."""
     seconds = system.options.seconds
     flags = ["--no-preload", "--rate", READ_RATE, "--node", system.cluster.leader().id]
-    result = json.loads(run(system.command("get strong", 1, 8, seconds, keys=min(HOT_KEYS, system.options.records),
-                                           warmup=round(seconds * WARMUP_SHARE, 3), flags=flags))[0])
+    result = json.loads(
+        run(
+            system.command(
+                "get strong",
+                1,
+                8,
+                seconds,
+                keys=min(HOT_KEYS, system.options.records),
+                warmup=round(seconds * WARMUP_SHARE, 3),
+                flags=flags,
+            )
+        )[0]
+    )
     if result["errors"] or result["not_found"]:
         raise ClusterError(f"point reads failed, so their latency is meaningless: {json.dumps(result)}")
     return {"p50_us": result["p50_us"], "p99_us": result["p99_us"]}
@@ -90,13 +108,22 @@ def measure(options: Namespace, progress: Callable[[str], None]) -> dict[str, Re
 def verdicts(results: dict[str, Results]) -> list[Verdict]:
     found = []
     if "cold" in results:
-        found.append(target("cold", "throughput: Quorate / baseline",
-                            ratio(results["cold"], "quorate", "baseline", "ops_per_sec"), 3))
+        found.append(
+            target(
+                "cold",
+                "throughput: Quorate / baseline",
+                ratio(results["cold"], "quorate", "baseline", "ops_per_sec"),
+                3,
+            )
+        )
     if "big-scan" in results:
-        found += [target("big-scan", what, ratio(results["big-scan"], over, under, figure), bound, at_most=True)
-                  for what, over, under, figure, bound in (
-                      ("p99 of gets: during a scan / alone", "reads-with-scan", "reads-alone", "p99_us", 2),
-                      ("time per record: large scan / small scan", "large", "small", "us_per_record", 1.5),
-                      ("peak server memory: large scan / small scan", "large", "small", "server_mib", 1.5),
-                      ("peak CLI memory: large scan / small scan", "large", "small", "client_mib", 1.5))]
+        found += [
+            target("big-scan", what, ratio(results["big-scan"], over, under, figure), bound, at_most=True)
+            for what, over, under, figure, bound in (
+                ("p99 of gets: during a scan / alone", "reads-with-scan", "reads-alone", "p99_us", 2),
+                ("time per record: large scan / small scan", "large", "small", "us_per_record", 1.5),
+                ("peak server memory: large scan / small scan", "large", "small", "server_mib", 1.5),
+                ("peak CLI memory: large scan / small scan", "large", "small", "client_mib", 1.5),
+            )
+        ]
     return found

@@ -48,7 +48,9 @@ class Member:
         self.history_bytes = 0.0
 
     def load(self, workload: str, clients: int, seconds: float) -> Figures:
-        return dict(figures(run(Load(workload, clients, 0, self.objects, min(clients, 8)).command(self.system, seconds))[0]))
+        return dict(
+            figures(run(Load(workload, clients, 0, self.objects, min(clients, 8)).command(self.system, seconds))[0])
+        )
 
     def overwrite(self, size: float) -> list[Figures]:
         """Writes `size` bytes in steps. It waits for each compaction, so that etcd builds no backlog of them."""
@@ -77,10 +79,16 @@ class Member:
         database, retained = (max(step[name] for step in steps) for name in ("database_bytes", "retained_bytes"))
         with page_cache.resident(self.directory):
             gets, listed = self.load("object-get", 64, read_seconds), self.load("object-list", 1, 1)
-        return {"bytes": size, "written_per_byte": written / put_bytes, "server_cpu_us": 1e6 * cpu / puts,
-                "ops_per_sec": puts / seconds, "disk_per_byte": database / retained,
-                "gets_per_sec": gets["total"] / gets["seconds"], "list_seconds": listed["seconds"],
-                "peak_resident_mib": peak_mib(self.pid)}
+        return {
+            "bytes": size,
+            "written_per_byte": written / put_bytes,
+            "server_cpu_us": 1e6 * cpu / puts,
+            "ops_per_sec": puts / seconds,
+            "disk_per_byte": database / retained,
+            "gets_per_sec": gets["total"] / gets["seconds"],
+            "list_seconds": listed["seconds"],
+            "peak_resident_mib": peak_mib(self.pid),
+        }
 
     def delete_range(self) -> float:
         request = json.dumps({name: base64.b64encode(key).decode() for name, key in DELETED_RANGE.items()})
@@ -104,9 +112,16 @@ class Overwrites(EtcdRow):
     """Runs once at each size, regardless of --runs. Only one system runs at a time, so each has the whole page cache."""
 
     name = "overwrites"
-    targets = (("throughput", "ops_per_sec", 1.2, False), ("server CPU", "server_cpu_us", 1, True),
-               ("gets", "gets_per_sec", 1.5, False), ("list time", "list_seconds", 1, True))
-    cold_targets = (("cold list time", "cold_list_seconds", 1, True), ("cold delete time", "cold_delete_seconds", 1, True))
+    targets = (
+        ("throughput", "ops_per_sec", 1.2, False),
+        ("server CPU", "server_cpu_us", 1, True),
+        ("gets", "gets_per_sec", 1.5, False),
+        ("list time", "list_seconds", 1, True),
+    )
+    cold_targets = (
+        ("cold list time", "cold_list_seconds", 1, True),
+        ("cold delete time", "cold_delete_seconds", 1, True),
+    )
 
     def new_quorate(self) -> EtcdPort:
         return EtcdPort(self.options, ("--memory", f"{BUDGET_MIB}MiB"), size=1)
@@ -131,13 +146,23 @@ class Overwrites(EtcdRow):
         if case != COLD_CASE:
             return measured
         if not (cold := member.measure_cold()):
-            self.say(f"{member.system.name} has no cold figures. They need --dir on a disk, fincore and, for etcd, root")
+            self.say(
+                f"{member.system.name} has no cold figures. They need --dir on a disk, fincore and, for etcd, root"
+            )
         return measured | cold
 
     def verdicts(self) -> list[Verdict]:
-        bounds = (("bytes written per byte", "written_per_byte", MAX_WRITTEN_PER_BYTE, "x"),
-                  ("database / retained data", "disk_per_byte", MAX_DISK_PER_BYTE, "x"),
-                  ("peak resident memory", "peak_resident_mib", BUDGET_MIB, " MiB"))
-        return [*(target(self.name, f"{case}: {what}", rounds.median(results, "quorate", figure), bound, True, unit)
-                  for case, results in self.figures.items() for what, figure, bound, unit in bounds),
-                *super().verdicts(), *(self.against_etcd(COLD_CASE, *one) for one in self.cold_targets)]
+        bounds = (
+            ("bytes written per byte", "written_per_byte", MAX_WRITTEN_PER_BYTE, "x"),
+            ("database / retained data", "disk_per_byte", MAX_DISK_PER_BYTE, "x"),
+            ("peak resident memory", "peak_resident_mib", BUDGET_MIB, " MiB"),
+        )
+        return [
+            *(
+                target(self.name, f"{case}: {what}", rounds.median(results, "quorate", figure), bound, True, unit)
+                for case, results in self.figures.items()
+                for what, figure, bound, unit in bounds
+            ),
+            *super().verdicts(),
+            *(self.against_etcd(COLD_CASE, *one) for one in self.cold_targets),
+        ]

@@ -31,17 +31,24 @@ def machine(setup: Any) -> str:
 
 
 def conditions(setup: Any) -> str:
-    rounds = "a single round" if setup["runs"] == 1 else f"medians of {setup['runs']} rounds, with their range in brackets"
-    return (f"{machine(setup)}\nThe figures are {rounds}. Unless the [method](#method) says otherwise, each load ran for "
-            f"{setup['seconds']:g} s over {setup['keys']:,} keys with {setup['value_size']}-byte values. "
-            f"The native count covers {setup['records']:,} records.\n"
-            "The advantage is the factor by which Quorate is better than etcd. **A bold figure is below 1, so etcd wins.** "
-            "An empty cell was not measured.")
+    rounds = (
+        "a single round" if setup["runs"] == 1 else f"medians of {setup['runs']} rounds, with their range in brackets"
+    )
+    return (
+        f"{machine(setup)}\nThe figures are {rounds}. Unless the [method](#method) says otherwise, each load ran for "
+        f"{setup['seconds']:g} s over {setup['keys']:,} keys with {setup['value_size']}-byte values. "
+        f"The native count covers {setup['records']:,} records.\n"
+        "The advantage is the factor by which Quorate is better than etcd. **A bold figure is below 1, so etcd wins.** "
+        "An empty cell was not measured."
+    )
 
 
 def failures(saved: Any) -> str:
-    counts = {f"{title} in `{workload.path[1]}`": sum(figures.get("errors", 0) for figures in results.get(system, []))
-              for workload, results in measured(saved) for system, title in SYSTEMS.items()}
+    counts = {
+        f"{title} in `{workload.path[1]}`": sum(figures.get("errors", 0) for figures in results.get(system, []))
+        for workload, results in measured(saved)
+        for system, title in SYSTEMS.items()
+    }
     failed = ", ".join(f"{count:,} for {where}" for where, count in counts.items() if count)
     return f"Failed requests, which do not count as throughput: {failed}." if failed else "No request failed."
 
@@ -50,23 +57,33 @@ def notes(saved: Any) -> str:
     lines = [failures(saved)]
     if overwrites := saved["state"].get("overwrites"):
         small, large = (rounded(median(overwrites[case], "quorate", "bytes") / GB) for case in SHARES)
-        lines.append(f"The overwrites ran separately and once, on one member with {small} GB (small) or {large} GB (large).")
+        lines.append(
+            f"The overwrites ran separately and once, on one member with {small} GB (small) or {large} GB (large)."
+        )
     if equal := saved["state"].get("kubernetes", {}).get(EQUAL_RATE):
-        lines.append(f"The equal rate was {rounded(median(equal, 'quorate', 'offered_per_sec'))} updates per second, of which "
-                     f"Quorate served {cell(equal, 'quorate', RATE)} and etcd {cell(equal, 'etcd', RATE)}.")
+        lines.append(
+            f"The equal rate was {rounded(median(equal, 'quorate', 'offered_per_sec'))} updates per second, of which "
+            f"Quorate served {cell(equal, 'quorate', RATE)} and etcd {cell(equal, 'etcd', RATE)}."
+        )
     return "\n".join(lines)
 
 
 def volume(saved: Any) -> list[str]:
-    return ["### Large data sets",
-            f"{machine(saved['setup'])}\nEach [step](#measuring-large-data-sets) ran once, on nodes with `--memory 1GiB`. "
-            "Memory is the peak resident memory of the largest node.", tables.volume(saved["state"]["volume"])]
+    return [
+        "### Large data sets",
+        f"{machine(saved['setup'])}\nEach [step](#measuring-large-data-sets) ran once, on nodes with `--memory 1GiB`. "
+        "Memory is the peak resident memory of the largest node.",
+        tables.volume(saved["state"]["volume"]),
+    ]
 
 
 def bars(saved: Any) -> list[chart.Bar]:
-    return [chart.Bar(f"{workload.api}: {workload.title} ({workload.metrics[0].title.split(' (')[0]})", peer, advantage)
-            for workload, results in measured(saved) for peer in chart.LEGEND
-            if (advantage := workload.metrics[0].advantage(results, peer))]
+    return [
+        chart.Bar(f"{workload.api}: {workload.title} ({workload.metrics[0].title.split(' (')[0]})", peer, advantage)
+        for workload, results in measured(saved)
+        for peer in chart.LEGEND
+        if (advantage := workload.metrics[0].advantage(results, peer))
+    ]
 
 
 def with_generated(path: pathlib.Path, parts: list[str]) -> str:
@@ -89,15 +106,26 @@ def read_comparison(root: pathlib.Path) -> Any:
 def generate(root: pathlib.Path) -> dict[str, str]:
     """Returns the content of each file, by its path within `root`."""
     saved, saved_volume = read_comparison(root), read_result(root / VOLUME_RESULT)
-    parts = ["![Quorate's advantage over etcd and Redis for each workload](../images/benchmarks.svg)",
-             conditions(saved["setup"]), tables.comparison(saved), notes(saved), *volume(saved_volume)]
-    return {PAGE: with_generated(root / PAGE, parts), CHART: chart.draw(bars(saved)),
-            README: with_generated(root / README, [tables.headlines(saved)])}
+    parts = [
+        "![Quorate's advantage over etcd and Redis for each workload](../images/benchmarks.svg)",
+        conditions(saved["setup"]),
+        tables.comparison(saved),
+        notes(saved),
+        *volume(saved_volume),
+    ]
+    return {
+        PAGE: with_generated(root / PAGE, parts),
+        CHART: chart.draw(bars(saved)),
+        README: with_generated(root / README, [tables.headlines(saved)]),
+    }
 
 
 def outdated(root: pathlib.Path) -> list[str]:
-    return [path for path, text in generate(root).items()
-            if not (root / path).is_file() or (root / path).read_text("utf-8") != text]
+    return [
+        path
+        for path, text in generate(root).items()
+        if not (root / path).is_file() or (root / path).read_text("utf-8") != text
+    ]
 
 
 def main() -> None:

@@ -31,8 +31,12 @@ def _page_out_mappings(pid: int, directory: pathlib.Path) -> None:
 
 
 def _is_cold(files: list[pathlib.Path]) -> bool:
-    listed = subprocess.run(["fincore", "--bytes", "--noheadings", "--output", "RES,SIZE", *files],
-                            capture_output=True, text=True, check=False)
+    listed = subprocess.run(
+        ["fincore", "--bytes", "--noheadings", "--output", "RES,SIZE", *files],
+        capture_output=True,
+        text=True,
+        check=False,
+    )
     numbers = [int(word) for word in listed.stdout.split()]
     return sum(numbers[0::2]) < MAX_CACHED_SHARE * sum(numbers[1::2])
 
@@ -51,7 +55,9 @@ def resident(directory: pathlib.Path) -> Iterator[None]:
         for path in _files_in(directory):
             with contextlib.suppress(FileNotFoundError), open(path, "rb") as file:
                 if os.fstat(file.fileno()).st_size > 0:
-                    stack.enter_context(mmap.mmap(file.fileno(), 0, mmap.MAP_SHARED | mmap.MAP_POPULATE, mmap.PROT_READ))
+                    stack.enter_context(
+                        mmap.mmap(file.fileno(), 0, mmap.MAP_SHARED | mmap.MAP_POPULATE, mmap.PROT_READ)
+                    )
         yield
 
 

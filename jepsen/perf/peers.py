@@ -70,26 +70,53 @@ class Peer:
         """The start of the load generator's command line."""
         return [PEER_LOAD, self.name, ",".join(map(str, self.ports_for(kind)))]
 
-    def arguments(self, kind: str, clients: int, connections: int, seconds: float, keys: int | None,
-                  value_size: int | None) -> list[object]:
-        return [WORKLOADS.get(kind, kind), clients, seconds, value_size or self.options.value_size, keys or self.options.keys,
-                connections]
+    def arguments(
+        self, kind: str, clients: int, connections: int, seconds: float, keys: int | None, value_size: int | None
+    ) -> list[object]:
+        return [
+            WORKLOADS.get(kind, kind),
+            clients,
+            seconds,
+            value_size or self.options.value_size,
+            keys or self.options.keys,
+            connections,
+        ]
 
     def preload(self, keys: int | None = None, value_size: int | None = None, kind: str = "put") -> None:
         """Writes the keys in batches."""
         run([*self.generator(kind, 0), *self.arguments(kind, 8, 2, 0, keys, value_size)])
 
-    def load(self, kind: str, clients: int, connections: int, seconds: float, keys: int | None = None,
-             value_size: int | None = None) -> Figures:
-        command = [*self.generator(kind, seconds), *self.arguments(kind, clients, connections, seconds, keys, value_size)]
+    def load(
+        self,
+        kind: str,
+        clients: int,
+        connections: int,
+        seconds: float,
+        keys: int | None = None,
+        value_size: int | None = None,
+    ) -> Figures:
+        command = [
+            *self.generator(kind, seconds),
+            *self.arguments(kind, clients, connections, seconds, keys, value_size),
+        ]
         before = self.usage.cpu()
         out, client_cpu = run(command)
         server_cpu = self.usage.cpu() - before
         got = figures(out)
         if got.get("not_found"):
             raise ClusterError(f"{self.name}, {kind}: {got['not_found']:.0f} reads missed keys that were loaded")
-        return add_cpu({"ops_per_sec": got["ops/s"], "p50_us": got["p50us"], "p99_us": got["p99us"], "p999_us": got["p999us"],
-                        "errors": int(got["errors"])}, server_cpu, client_cpu, seconds * (1 + WARMUP_SHARE))
+        return add_cpu(
+            {
+                "ops_per_sec": got["ops/s"],
+                "p50_us": got["p50us"],
+                "p99_us": got["p99us"],
+                "p999_us": got["p999us"],
+                "errors": int(got["errors"]),
+            },
+            server_cpu,
+            client_cpu,
+            seconds * (1 + WARMUP_SHARE),
+        )
 
 
 class Etcd(Peer):
@@ -103,13 +130,14 @@ class Etcd(Peer):
 
     def start(self) -> None:
         ports = free_ports(2 * self.size)
-        self.ports: list[int] = ports[:self.size]
+        self.ports: list[int] = ports[: self.size]
         urls = [f"http://127.0.0.1:{port}" for port in ports]
-        advertised = [f"http://{self.advertised(port)}" for port in ports[self.size:]]
+        advertised = [f"http://{self.advertised(port)}" for port in ports[self.size :]]
         members = ",".join(f"n{i}={url}" for i, url in enumerate(advertised))
-        for i, (client, peer) in enumerate(zip(urls[:self.size], urls[self.size:])):
-            member = EtcdLauncher(self.directory / f"n{i}", client, peer, name=f"n{i}", members=members,
-                                  advertised_peer_url=advertised[i])
+        for i, (client, peer) in enumerate(zip(urls[: self.size], urls[self.size :])):
+            member = EtcdLauncher(
+                self.directory / f"n{i}", client, peer, name=f"n{i}", members=members, advertised_peer_url=advertised[i]
+            )
             self.spawn(*member.command(f"--quota-backend-bytes={8 << 30}", "--log-level=error", *self.extra_flags))
         wait_until(self.accepts_writes, 30, "etcd does not accept writes", interval=0.2)
 
@@ -168,10 +196,26 @@ class Redis(Peer):
 
     def start(self) -> None:
         self.port: int = free_ports(1)[0]
-        self.spawn("redis-server", "--port", self.port, "--bind", "127.0.0.1", "--dir", self.directory, "--save", "",
-                   "--appendonly", "yes", "--appendfsync", "always")
-        wait_until(lambda: b"PONG" in subprocess.run([*self.cli(), "ping"], capture_output=True, check=False).stdout,
-                   30, "Redis does not answer")
+        self.spawn(
+            "redis-server",
+            "--port",
+            self.port,
+            "--bind",
+            "127.0.0.1",
+            "--dir",
+            self.directory,
+            "--save",
+            "",
+            "--appendonly",
+            "yes",
+            "--appendfsync",
+            "always",
+        )
+        wait_until(
+            lambda: b"PONG" in subprocess.run([*self.cli(), "ping"], capture_output=True, check=False).stdout,
+            30,
+            "Redis does not answer",
+        )
 
     def cli(self) -> list[str]:
         return ["redis-cli", "-h", "127.0.0.1", "-p", str(self.port)]
@@ -188,5 +232,7 @@ def why_unavailable(name: str, options: Namespace) -> str | None:
     if not all(map(shutil.which, peer.programs)):
         return f"{name} is not installed (Debian: {peer.packages})"
     if not PEER_LOAD.is_file() and not (peer is Etcd and options.etcd_load):
-        return "quorate-peer-load is not built. ./run bench builds it if libnghttp2 is installed (Debian: libnghttp2-dev)"
+        return (
+            "quorate-peer-load is not built. ./run bench builds it if libnghttp2 is installed (Debian: libnghttp2-dev)"
+        )
     return None

@@ -32,11 +32,17 @@ CPU = Metric("Server CPU (µs/op)", "server_cpu_us")
 CALL_CPU = Metric("Server CPU (ms/op)", "server_cpu_us", 1e-3)
 TIME = Metric("Time (ms)", "seconds", 1e3)
 LIST_TIME = Metric("Time (ms)", "p50_us", 1e-3)
-OVERWRITES = (RATE, CPU, Metric("Bytes written per byte", "written_per_byte"),
-              Metric("Database / retained data", "disk_per_byte"), Metric("Later gets (ops/s)", "gets_per_sec"),
-              Metric("Later list (s)", "list_seconds"), Metric("Cold list (s)", "cold_list_seconds"),
-              Metric("Cold range delete (ms)", "cold_delete_seconds", 1e3),
-              Metric("Peak memory, with mapped files (MiB)", "peak_resident_mib"))
+OVERWRITES = (
+    RATE,
+    CPU,
+    Metric("Bytes written per byte", "written_per_byte"),
+    Metric("Database / retained data", "disk_per_byte"),
+    Metric("Later gets (ops/s)", "gets_per_sec"),
+    Metric("Later list (s)", "list_seconds"),
+    Metric("Cold list (s)", "cold_list_seconds"),
+    Metric("Cold range delete (ms)", "cold_delete_seconds", 1e3),
+    Metric("Peak memory, with mapped files (MiB)", "peak_resident_mib"),
+)
 
 
 @dataclass(frozen=True)
@@ -74,16 +80,23 @@ WORKLOADS = [
     Workload(PORT, f"Linearizable gets, {FLEET}", ("state", "etcd-gets", FLEET), (RATE,)),
     Workload(PORT, "Paged list", ("state", "etcd-list", "all nodes"), (LIST_TIME,)),
     Workload(PORT, "Paged list, leader only", ("state", "etcd-list", "leader only"), (LIST_TIME,)),
-    *(Workload(PORT, case, ("state", "etcd-count", case), (CALL_CPU,))
-      for case in ("count_only, first call", "count_only, repeated", "limit=1, first call", "limit=1, repeated")),
-    *(Workload(PORT, f"1,000 watchers, {case}", ("state", "etcd-watch", case), (P99, P50))
-      for case in ("one prefix", "own keys")),
+    *(
+        Workload(PORT, case, ("state", "etcd-count", case), (CALL_CPU,))
+        for case in ("count_only, first call", "count_only, repeated", "limit=1, first call", "limit=1, repeated")
+    ),
+    *(
+        Workload(PORT, f"1,000 watchers, {case}", ("state", "etcd-watch", case), (P99, P50))
+        for case in ("one prefix", "own keys")
+    ),
     Workload(PORT, "Kubernetes-style updates", ("state", "kubernetes", SATURATED), (RATE, CPU), headline=True),
     Workload(PORT, "Kubernetes-style events", ("state", "kubernetes", SATURATED), (EVENT_P99,)),
     Workload(PORT, "Kubernetes-style updates, equal rate", ("state", "kubernetes", EQUAL_RATE), (P99,)),
     Workload(PORT, "Kubernetes-style events, equal rate", ("state", "kubernetes", EQUAL_RATE), (EVENT_P99,)),
-    *(Workload(PORT, case_name(load, round_trip), ("state", "distant", case_name(load, round_trip)), (RATE,))
-      for round_trip in ROUND_TRIPS_MS for load in (PUTS, LOCKS, UPDATES)),
+    *(
+        Workload(PORT, case_name(load, round_trip), ("state", "distant", case_name(load, round_trip)), (RATE,))
+        for round_trip in ROUND_TRIPS_MS
+        for load in (PUTS, LOCKS, UPDATES)
+    ),
     *(Workload(PORT, f"Overwrites, {case} database", ("state", "overwrites", case), OVERWRITES) for case in SHARES),
 ]
 

@@ -30,10 +30,12 @@ def quorate_reads(system: Quorate, records: int, value_size: int) -> dict[str, C
     scan = [*system.cli(), "scan", "user"]
     all_bytes = records * (KEY_BYTES + value_size)
     url = f"http://127.0.0.1:{system.cluster.leader().http_port}/v1/keys?prefix=user&end-marker"
-    return {"scan": Command(scan, min_bytes=all_bytes),
-            "scan-keys": Command([*scan, "--keys-only"], min_bytes=records * KEY_BYTES),
-            "count": Command([*scan, "--count"], f"{records}\n"),
-            "http-range": Command([*CURL, url], f'"count":{records},', all_bytes)}
+    return {
+        "scan": Command(scan, min_bytes=all_bytes),
+        "scan-keys": Command([*scan, "--keys-only"], min_bytes=records * KEY_BYTES),
+        "count": Command([*scan, "--count"], f"{records}\n"),
+        "http-range": Command([*CURL, url], f'"count":{records},', all_bytes),
+    }
 
 
 def etcd_reads(system: Etcd, records: int, value_size: int) -> dict[str, Command]:
@@ -44,11 +46,18 @@ def etcd_reads(system: Etcd, records: int, value_size: int) -> dict[str, Command
 
     def gateway(count_only: bool) -> Command:
         request = json.dumps({"key": to_base64("user"), "range_end": to_base64("uses"), "count_only": count_only})
-        return Command([*CURL, "--data", request, f"http://{address}/v3/kv/range"], f'"count":"{records}"',
-                       0 if count_only else all_bytes)
+        return Command(
+            [*CURL, "--data", request, f"http://{address}/v3/kv/range"],
+            f'"count":"{records}"',
+            0 if count_only else all_bytes,
+        )
 
-    return {"scan": Command(get, min_bytes=all_bytes), "scan-keys": Command([*get, "--keys-only"], min_bytes=records * KEY_BYTES),
-            "count": gateway(True), "http-range": gateway(False)}
+    return {
+        "scan": Command(get, min_bytes=all_bytes),
+        "scan-keys": Command([*get, "--keys-only"], min_bytes=records * KEY_BYTES),
+        "count": gateway(True),
+        "http-range": gateway(False),
+    }
 
 
 def write_other_key(system: Any) -> None:
@@ -144,8 +153,18 @@ def measure(options: Namespace, peers: list[str], progress: Callable[[str], None
 
 
 def verdicts(results: dict[str, Results]) -> list[Verdict]:
-    found = [target(row, f"speed: Quorate / {other}", ratio(results[row], other, "quorate", "seconds"), bound)
-             for row, other, bound in (("scan", "etcd", 5), ("scan-keys", "etcd", 8), ("http-range", "baseline", 3),
-                                       ("import", "baseline", 3)) if row in results]
-    return found + [target("count", f"{call}, speed: Quorate / etcd", ratio(results[row], "etcd", "quorate", "seconds"), 1)
-                    for row, call in COUNTS.items() if row in results]
+    found = [
+        target(row, f"speed: Quorate / {other}", ratio(results[row], other, "quorate", "seconds"), bound)
+        for row, other, bound in (
+            ("scan", "etcd", 5),
+            ("scan-keys", "etcd", 8),
+            ("http-range", "baseline", 3),
+            ("import", "baseline", 3),
+        )
+        if row in results
+    ]
+    return found + [
+        target("count", f"{call}, speed: Quorate / etcd", ratio(results[row], "etcd", "quorate", "seconds"), 1)
+        for row, call in COUNTS.items()
+        if row in results
+    ]

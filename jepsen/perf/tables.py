@@ -50,9 +50,14 @@ def comparison(saved: Any) -> str:
 
 
 def headlines(saved: Any) -> str:
-    lines = [[workload.title, workload.api, *(cell(results, system, workload.metrics[0]) for system in ("quorate", "etcd"))]
-             for workload, results in measured(saved) if workload.headline]
-    return table(["Operations per second", "Quorate's API"], ["Quorate", f"etcd {saved['setup']['versions']['etcd']}"], lines)
+    lines = [
+        [workload.title, workload.api, *(cell(results, system, workload.metrics[0]) for system in ("quorate", "etcd"))]
+        for workload, results in measured(saved)
+        if workload.headline
+    ]
+    return table(
+        ["Operations per second", "Quorate's API"], ["Quorate", f"etcd {saved['setup']['versions']['etcd']}"], lines
+    )
 
 
 def step_cells(step: Figures | None) -> list[str]:

@@ -68,12 +68,25 @@ class Volume(Row):
 
     def describe(self, size: str, step: str) -> str:
         measured, grown = self.figures[size][step], growth(self.figures, step)
-        return (f"{number(measured['seconds'])} s, {number(seconds_per_gb(measured))} s per GB"
-                + (f" ({grown:.2f}x)" if grown else "") + f", peak {measured['peak_resident_mib']:,.0f} MiB")
+        return (
+            f"{number(measured['seconds'])} s, {number(seconds_per_gb(measured))} s per GB"
+            + (f" ({grown:.2f}x)" if grown else "")
+            + f", peak {measured['peak_resident_mib']:,.0f} MiB"
+        )
 
     def verdicts(self) -> list[Verdict]:
         peaks = [step["peak_resident_mib"] for steps in self.figures.values() for step in steps.values()]
-        return [*(target(self.name, f"{step}: time per byte, large / small", growth(self.figures, step), MAX_GROWTH, at_most=True)
-                  for step in STEPS),
-                target(self.name, "peak resident memory", max(peaks, default=None), BUDGET_MIB, at_most=True, unit=" MiB"),
-                target(self.name, "failed steps", len(SIZES) * len(STEPS) - len(peaks), 0, at_most=True, unit="")]
+        return [
+            *(
+                target(
+                    self.name,
+                    f"{step}: time per byte, large / small",
+                    growth(self.figures, step),
+                    MAX_GROWTH,
+                    at_most=True,
+                )
+                for step in STEPS
+            ),
+            target(self.name, "peak resident memory", max(peaks, default=None), BUDGET_MIB, at_most=True, unit=" MiB"),
+            target(self.name, "failed steps", len(SIZES) * len(STEPS) - len(peaks), 0, at_most=True, unit=""),
+        ]

@@ -49,7 +49,17 @@ class Steps:
 
     def run_load(self, load: str, clients: int, seconds: float) -> Figures:
         """Sends the load to the leader. The load generator prints its progress and its errors itself."""
-        words = [PEER_LOAD, "etcd", self.cluster.leader().etcd_port, load, clients, seconds, 0, self.objects, min(clients, 8)]
+        words = [
+            PEER_LOAD,
+            "etcd",
+            self.cluster.leader().etcd_port,
+            load,
+            clients,
+            seconds,
+            0,
+            self.objects,
+            min(clients, 8),
+        ]
         done = subprocess.run([*DIE_WITH_PARENT, *map(str, words)], stdout=subprocess.PIPE, text=True, check=False)
         if done.returncode != 0:
             raise ClusterError(f"{load} exited with code {done.returncode}\n{self.cluster.logs()}")

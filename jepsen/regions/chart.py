@@ -21,8 +21,11 @@ def label_of(operation: str) -> str | None:
 
 def points(result: Round) -> list[tuple[Measurement, float, float]]:
     """The charted measurements, each with its age and latency."""
-    return [(one, one.age_ms, one.median_ms) for one in result.measurements
-            if label_of(one.operation) and one.age_ms is not None and one.median_ms is not None]
+    return [
+        (one, one.age_ms, one.median_ms)
+        for one in result.measurements
+        if label_of(one.operation) and one.age_ms is not None and one.median_ms is not None
+    ]
 
 
 class Scale:
@@ -46,11 +49,15 @@ def axes(scale: Scale) -> str:
     parts = []
     for ms in (i * scale.step for i in range(scale.steps + 1)):
         x, y = scale.x(ms), scale.y(ms)
-        parts.append(f'<path class="grid" d="M{LEFT} {y}H{RIGHT}M{x} {TOP}V{BOTTOM}"/>'
-                     f'<text x="{LEFT - 10}" y="{y + 4}" text-anchor="end">{ms:g}</text>'
-                     f'<text x="{x}" y="{BOTTOM + 20}" text-anchor="middle">{ms:g}</text>')
-    parts.append(f'<text x="{(LEFT + RIGHT) / 2}" y="{HEIGHT - 5}" text-anchor="middle">Proven age (ms)</text>'
-                 f'<text transform="translate(12 {(TOP + BOTTOM) / 2}) rotate(-90)" text-anchor="middle">Latency (ms)</text>')
+        parts.append(
+            f'<path class="grid" d="M{LEFT} {y}H{RIGHT}M{x} {TOP}V{BOTTOM}"/>'
+            f'<text x="{LEFT - 10}" y="{y + 4}" text-anchor="end">{ms:g}</text>'
+            f'<text x="{x}" y="{BOTTOM + 20}" text-anchor="middle">{ms:g}</text>'
+        )
+    parts.append(
+        f'<text x="{(LEFT + RIGHT) / 2}" y="{HEIGHT - 5}" text-anchor="middle">Proven age (ms)</text>'
+        f'<text transform="translate(12 {(TOP + BOTTOM) / 2}) rotate(-90)" text-anchor="middle">Latency (ms)</text>'
+    )
     return "".join(parts)
 
 
@@ -64,25 +71,34 @@ def limit(scale: Scale, region: Region) -> str:
 
 def marks(scale: Scale, region: Region, result: Round) -> str:
     """Draws a dot per read level. A label moves up until it is clear of the other labels and dots."""
-    dots = sorted(((scale.x(age), scale.y(latency), one) for one, age, latency in points(result) if one.region == region.name),
-                  key=lambda dot: -dot[0])
+    dots = sorted(
+        ((scale.x(age), scale.y(latency), one) for one, age, latency in points(result) if one.region == region.name),
+        key=lambda dot: -dot[0],
+    )
     labels: list[tuple[float, float]] = []
     parts = []
     for x, y, one in dots:
         left, baseline = min(x + 8, WIDTH - LABEL_WIDTH), y - 9
-        while (any(abs(left - at_x) < LABEL_WIDTH and abs(baseline - at_y) < LINE_HEIGHT for at_x, at_y in labels)
-               or any(left - 5 < at_x < left + LABEL_WIDTH and -5 < baseline - at_y < LINE_HEIGHT for at_x, at_y, _ in dots)):
+        while any(
+            abs(left - at_x) < LABEL_WIDTH and abs(baseline - at_y) < LINE_HEIGHT for at_x, at_y in labels
+        ) or any(left - 5 < at_x < left + LABEL_WIDTH and -5 < baseline - at_y < LINE_HEIGHT for at_x, at_y, _ in dots):
             baseline -= 2
         labels.append((left, baseline))
         label = label_of(one.operation) or ""
         radius = 8 if label == "strong" else 5  # a tight bound lands on the same spot
-        tooltip = f"{label}: {milliseconds(one.median_ms)} ms from node {one.node}, proven age {milliseconds(one.age_ms)} ms"
-        parts.append(f'<g data-level="{label.split()[0]}"><title>{tooltip}</title><path d="M{x} {y}L{left - 2} {baseline - 3}"/>'
-                     f'<circle cx="{x}" cy="{y}" r="{radius}"/><text x="{left}" y="{baseline}">{label}</text></g>')
+        tooltip = (
+            f"{label}: {milliseconds(one.median_ms)} ms from node {one.node}, proven age {milliseconds(one.age_ms)} ms"
+        )
+        parts.append(
+            f'<g data-level="{label.split()[0]}"><title>{tooltip}</title><path d="M{x} {y}L{left - 2} {baseline - 3}"/>'
+            f'<circle cx="{x}" cy="{y}" r="{radius}"/><text x="{left}" y="{baseline}">{label}</text></g>'
+        )
     return "".join(parts)
 
 
 def draw(scale: Scale, region: Region, result: Round) -> str:
     description = html.escape(f"Latency against proven age from region {region.name}")
-    return (f'<svg viewBox="0 0 {WIDTH} {HEIGHT}" role="img" aria-label="{description}">'
-            f"{axes(scale)}{limit(scale, region)}{marks(scale, region, result)}</svg>")
+    return (
+        f'<svg viewBox="0 0 {WIDTH} {HEIGHT}" role="img" aria-label="{description}">'
+        f"{axes(scale)}{limit(scale, region)}{marks(scale, region, result)}</svg>"
+    )

@@ -19,7 +19,9 @@ def deploy(placement: Placement, log_directory: Path) -> Iterator[Cluster]:
     cluster = None
     try:
         with undisturbed():  # a signal here could leak the cluster's directory
-            cluster = Cluster(placement.voters, network=net.make("proxy", placement=placement), spares=placement.learners)
+            cluster = Cluster(
+                placement.voters, network=net.make("proxy", placement=placement), spares=placement.learners
+            )
         for node in cluster:
             node.log_path = log_directory / f"node{node.id}.log"
         with cluster:
@@ -51,8 +53,11 @@ def add_learners(cluster: Cluster) -> None:
 def move_leader(cluster: Cluster, leader: int) -> None:
     """Returns once every node knows the new leader."""
     administer(cluster, "leader", "move", str(leader))
-    wait_until(lambda: all(node.says("leader") == leader for node in cluster), TIMEOUT,
-               lambda: f"some nodes do not follow node {leader}\n{cluster.logs()}")
+    wait_until(
+        lambda: all(node.says("leader") == leader for node in cluster),
+        TIMEOUT,
+        lambda: f"some nodes do not follow node {leader}\n{cluster.logs()}",
+    )
 
 
 def administer(cluster: Cluster, *words: str) -> None:

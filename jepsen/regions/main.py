@@ -46,7 +46,9 @@ def run(placement: Placement, samples: int, keep: bool, as_json: bool, out: str 
             region = placement.region_of(leader)
             progress(f"Moving the leader to {region}")
             deployment.move_leader(cluster, leader)
-            result = Measurer(cluster, placement, leader, samples).run(lambda step: progress(f"Leader in {region}: {step}"))
+            result = Measurer(cluster, placement, leader, samples).run(
+                lambda step: progress(f"Leader in {region}: {step}")
+            )
             report.rounds.append(result)
             progress("")
             show(f"\n{tables.text(report.regions, result)}\n")
@@ -73,16 +75,23 @@ def progress(step: str) -> None:
 
 
 def regions_of(placement: Placement) -> list[Region]:
-    return [Region(name, [node for node in placement.nodes_in(name) if not placement.is_learner(node)],
-                   [node for node in placement.nodes_in(name) if placement.is_learner(node)],
-                   placement.nearest_majority_ms(name)) for name in placement.profile.regions]
+    return [
+        Region(
+            name,
+            [node for node in placement.nodes_in(name) if not placement.is_learner(node)],
+            [node for node in placement.nodes_in(name) if placement.is_learner(node)],
+            placement.nearest_majority_ms(name),
+        )
+        for name in placement.profile.regions
+    ]
 
 
 def write_files(report: Report, directory: Path) -> None:
     Path(report.page).write_text(page.render(report), encoding="utf-8")
     (directory / "regions.json").write_text(json.dumps(dataclasses.asdict(report), indent=1) + "\n", encoding="utf-8")
-    (directory / "regions.md").write_text("\n\n".join(tables.markdown(report.regions, result) for result in report.rounds) + "\n",
-                                          encoding="utf-8")
+    (directory / "regions.md").write_text(
+        "\n\n".join(tables.markdown(report.regions, result) for result in report.rounds) + "\n", encoding="utf-8"
+    )
 
 
 def suggestions(cluster: Cluster, placement: Placement, directory: Path) -> str:
@@ -90,21 +99,34 @@ def suggestions(cluster: Cluster, placement: Placement, directory: Path) -> str:
     scripts = []
     for region, routes in cluster.network.client_routes.items():
         script = directory / f"quorate-in-{region}"
-        script.write_text(f"#!/bin/sh\nexport QUORATE_ENDPOINTS={cluster.endpoints()}\nexport QUORATE_ROUTE={routes}\n"
-                          f'exec {shlex.quote(str(BIN / "quorate"))} "$@"\n', encoding="utf-8")
+        script.write_text(
+            f"#!/bin/sh\nexport QUORATE_ENDPOINTS={cluster.endpoints()}\nexport QUORATE_ROUTE={routes}\n"
+            f'exec {shlex.quote(str(BIN / "quorate"))} "$@"\n',
+            encoding="utf-8",
+        )
         script.chmod(0o755)
         cluster.at_stop.append(lambda script=script: script.unlink(missing_ok=True))
         scripts.append(script.name)
-    commands = [f"{scripts[0]} put colour green", *(f"{script} get colour --explain" for script in scripts),
-                f"{scripts[-1]} get colour --read bounded:250ms --explain",
-                f"{scripts[-1]} get global/{placement.region_of(1)} --read strong-local --explain",
-                f"{scripts[-1]} bench --workload get --read eventual --keys 100 --clients 4 --duration 3s",
-                f"{scripts[0]} status", f"{scripts[0]} doctor", f"{scripts[0]} leader move {placement.voters}"]
-    return "\n".join([f"\nThe cluster is running, with the leader in {placement.region_of(1)}. Each script runs the CLI from one "
-                      "region. In another terminal:\n", f"  cd {shlex.quote(str(directory))}",
-                      *(f"  ./{command}" for command in commands),
-                      f"\nStatus page: http://{cluster[1].host}:{cluster[1].http_port}/",
-                      "Press Ctrl-C to stop the cluster and delete its data."])
+    commands = [
+        f"{scripts[0]} put colour green",
+        *(f"{script} get colour --explain" for script in scripts),
+        f"{scripts[-1]} get colour --read bounded:250ms --explain",
+        f"{scripts[-1]} get global/{placement.region_of(1)} --read strong-local --explain",
+        f"{scripts[-1]} bench --workload get --read eventual --keys 100 --clients 4 --duration 3s",
+        f"{scripts[0]} status",
+        f"{scripts[0]} doctor",
+        f"{scripts[0]} leader move {placement.voters}",
+    ]
+    return "\n".join(
+        [
+            f"\nThe cluster is running, with the leader in {placement.region_of(1)}. Each script runs the CLI from one "
+            "region. In another terminal:\n",
+            f"  cd {shlex.quote(str(directory))}",
+            *(f"  ./{command}" for command in commands),
+            f"\nStatus page: http://{cluster[1].host}:{cluster[1].http_port}/",
+            "Press Ctrl-C to stop the cluster and delete its data.",
+        ]
+    )
 
 
 def wait_for_interrupt(show: Callable[[str], None], invitation: str) -> None:

@@ -14,7 +14,7 @@ from regions.operations import GLOBAL_PUT, LOCAL_READS, LOCK, OWN_WRITE, PUT, RE
 from regions.probe import Probe, Sample
 from regions.results import Measurement, Round, summarize
 
-MAX_ERRORS = 3    # ends the calls of one operation, because each may take a whole timeout
+MAX_ERRORS = 3  # ends the calls of one operation, because each may take a whole timeout
 MAX_PAUSE = 0.04  # seconds between calls, random so that they do not fall in step with heartbeats
 
 
@@ -44,19 +44,32 @@ class Measurer:
             everywhere(f"{PUT.title}, and {OWN_WRITE.title.lower()}", self._put_and_read)
             everywhere(LOCK.title, self._lock)
             everywhere(GLOBAL_PUT.title, self._put_global)
-        problems = [f"{error} ({count} {'call' if count == 1 else 'calls'})" for error, count in Counter(self._errors).items()]
+        problems = [
+            f"{error} ({count} {'call' if count == 1 else 'calls'})" for error, count in Counter(self._errors).items()
+        ]
         if self._cluster[self._leader].says("term") != term:
-            problems.append("The leader changed during the measurement, so the figures are unreliable. See the node logs")
+            problems.append(
+                "The leader changed during the measurement, so the figures are unreliable. See the node logs"
+            )
         self._measurements.sort(key=lambda one: regions.index(one.region))
-        return Round(self._leader, self._placement.region_of(self._leader),
-                     {region: self._placement.round_trip_ms(region, self._leader) for region in regions},
-                     self._measurements, problems)
+        return Round(
+            self._leader,
+            self._placement.region_of(self._leader),
+            {region: self._placement.round_trip_ms(region, self._leader) for region in regions},
+            self._measurements,
+            problems,
+        )
 
     def _warm_up(self, probe: Probe) -> None:
         """Lets the client connect and find the leader. Only failures are reported."""
         key = probe.region
-        self._note_errors("Connect", probe, probe.call(f"put {GLOBAL_PUT.prefix}{key} 0", f"put {key} 0", f"get {key} eventual",
-                                                       *[f"get {key} strong"] * 2))
+        self._note_errors(
+            "Connect",
+            probe,
+            probe.call(
+                f"put {GLOBAL_PUT.prefix}{key} 0", f"put {key} 0", f"get {key} eventual", *[f"get {key} strong"] * 2
+            ),
+        )
 
     def _read(self, probe: Probe, read: Operation) -> None:
         node = read.node_for(self._placement, probe.region)
@@ -70,6 +83,7 @@ class Measurer:
             if not put.error and not got.error and got.value != str(number):
                 got = Sample(error=f"the read returned {got.value} after the client wrote {number}")
             return [put, got]
+
         calls = self._repeat(once)
         self._record(PUT, probe, [put for put, _ in calls])
         self._record(OWN_WRITE, probe, [got for _, got in calls])
@@ -94,12 +108,14 @@ class Measurer:
         """Keeps one write in flight at all times."""
         done = threading.Event()
         with ThreadPoolExecutor(1) as pool, Probe(self._cluster, self._placement.region_of(self._leader)) as probe:
+
             def write() -> None:
                 self._note_errors("Background put", probe, probe.call("put background 0"))
 
             def keep_writing() -> None:
                 while not done.is_set():
                     write()
+
             write()  # connects before the reads begin
             writer = pool.submit(keep_writing)
             try:
@@ -114,4 +130,6 @@ class Measurer:
         self._measurements.append(summarize(operation, probe.region, limit_ms, samples))
 
     def _note_errors(self, title: str, probe: Probe, samples: list[Sample]) -> None:
-        self._errors.extend([f"{title} from {probe.region} failed: {sample.error}" for sample in samples if sample.error])
+        self._errors.extend(
+            [f"{title} from {probe.region} failed: {sample.error}" for sample in samples if sample.error]
+        )

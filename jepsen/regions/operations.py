@@ -13,11 +13,11 @@ GLOBAL_PREFIX = "global/"
 class Operation:
     name: str
     title: str
-    level: str = ""               # as quorate-latency spells it; empty for writes
-    staleness_ms: float = 0       # that the operation tolerates
-    pinned_to: str = ""           # "voter" or "learner" of the client's region; empty for default routing
-    during_writes: bool = False   # a client beside the leader writes continuously
-    prefix: str = ""              # of its key
+    level: str = ""  # as quorate-latency spells it; empty for writes
+    staleness_ms: float = 0  # that the operation tolerates
+    pinned_to: str = ""  # "voter" or "learner" of the client's region; empty for default routing
+    during_writes: bool = False  # a client beside the leader writes continuously
+    prefix: str = ""  # of its key
 
     def limit_ms(self, placement: Placement, region: str) -> float:
         """Without trusted clocks, latency and staleness add up to at least one round trip to the nearest majority."""
@@ -39,13 +39,26 @@ READS = (
     Operation("strong-local-voter", "Strong read at the local voter", "strong", pinned_to="voter"),
     Operation("strong-local-learner", "Strong read at the local learner", "strong", pinned_to="learner"),
     *(Operation(f"bounded-{bound}ms", f"Bounded read, {bound} ms", f"bounded:{bound}ms", bound) for bound in BOUNDS_MS),
-    Operation("eventual", "Eventual read", "eventual", math.inf))
+    Operation("eventual", "Eventual read", "eventual", math.inf),
+)
 LOCAL_READS = (
     Operation("strong-local", "Global key: strong-local read", "strong-local", prefix=GLOBAL_PREFIX),
-    Operation("strong-local-during-writes", "Global key: the same during other writes", "strong-local", during_writes=True,
-              prefix=GLOBAL_PREFIX),
-    Operation("strong-local-at-learner", "Global key: the same at the learner", "strong-local", pinned_to="learner",
-              during_writes=True, prefix=GLOBAL_PREFIX))
+    Operation(
+        "strong-local-during-writes",
+        "Global key: the same during other writes",
+        "strong-local",
+        during_writes=True,
+        prefix=GLOBAL_PREFIX,
+    ),
+    Operation(
+        "strong-local-at-learner",
+        "Global key: the same at the learner",
+        "strong-local",
+        pinned_to="learner",
+        during_writes=True,
+        prefix=GLOBAL_PREFIX,
+    ),
+)
 GLOBAL_PUT = Operation("global-put", "Global key: put", prefix=GLOBAL_PREFIX)
 OWN_WRITE = Operation("own-write", "Session read after own write", "session", math.inf)
 PUT = Operation("put", "Put")

@@ -11,19 +11,26 @@ The dashed line is that physical limit. No store can prove a point below it with
 
 
 def figure(scale: chart.Scale, region: Region, result: Round) -> str:
-    return (f"<figure><figcaption><b>From {region.name}</b> nearest majority {tables.milliseconds(region.to_majority_ms)} ms, "
-            f"leader {tables.milliseconds(result.to_leader_ms[region.name])} ms</figcaption>"
-            f"{chart.draw(scale, region, result)}</figure>")
+    return (
+        f"<figure><figcaption><b>From {region.name}</b> nearest majority {tables.milliseconds(region.to_majority_ms)} ms, "
+        f"leader {tables.milliseconds(result.to_leader_ms[region.name])} ms</figcaption>"
+        f"{chart.draw(scale, region, result)}</figure>"
+    )
 
 
 def table(regions: list[Region], result: Round) -> str:
     names = "".join(f'<th colspan="{len(tables.COLUMNS)}">From {region.name}</th>' for region in regions)
     columns = "".join(f"<td>{column}</td>" for column in tables.COLUMNS) * len(regions)
-    body = "".join(f"<tr><th>{title}</th>" + "".join(
-        f'<td class="failed">{cell}</td>' if cell.startswith("!") else f"<td>{cell}</td>" for cell in cells) + "</tr>"
-        for title, cells in tables.rows(regions, result))
-    return (f'<div class="scroll"><table><thead><tr><th></th>{names}</tr><tr><th>ms</th>{columns}</tr></thead>'
-            f"<tbody>{body}</tbody></table></div>")
+    body = "".join(
+        f"<tr><th>{title}</th>"
+        + "".join(f'<td class="failed">{cell}</td>' if cell.startswith("!") else f"<td>{cell}</td>" for cell in cells)
+        + "</tr>"
+        for title, cells in tables.rows(regions, result)
+    )
+    return (
+        f'<div class="scroll"><table><thead><tr><th></th>{names}</tr><tr><th>ms</th>{columns}</tr></thead>'
+        f"<tbody>{body}</tbody></table></div>"
+    )
 
 
 def section(scale: chart.Scale, regions: list[Region], result: Round) -> str:

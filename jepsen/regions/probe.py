@@ -12,7 +12,7 @@ from processes import BIN, DIE_WITH_PARENT, spawn
 class Sample:
     error: str = ""
     latency_ms: float = 0
-    node: int | None = None      # the node that answered
+    node: int | None = None  # the node that answered
     age_ms: float | None = None  # from the freshness certificate
     value: str = ""
 
@@ -22,8 +22,12 @@ def parse_sample(line: str) -> Sample:
     if outcome != "ok":
         return Sample(error=rest)
     latency, node, age, value = rest.split(" ", 3)
-    return Sample(latency_ms=int(latency) / 1000, node=None if node == "-" else int(node),
-                  age_ms=None if age == "-" else int(age) / 1000, value=value)
+    return Sample(
+        latency_ms=int(latency) / 1000,
+        node=None if node == "-" else int(node),
+        age_ms=None if age == "-" else int(age) / 1000,
+        value=value,
+    )
 
 
 class Probe:
@@ -31,7 +35,12 @@ class Probe:
 
     def __init__(self, cluster: Cluster, region: str) -> None:
         self.region = region
-        command = [*DIE_WITH_PARENT, str(BIN / "quorate-latency"), cluster.endpoints(), cluster.network.client_routes[region]]
+        command = [
+            *DIE_WITH_PARENT,
+            str(BIN / "quorate-latency"),
+            cluster.endpoints(),
+            cluster.network.client_routes[region],
+        ]
         self._process = spawn(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
 
     def __enter__(self) -> "Probe":

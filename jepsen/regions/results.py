@@ -21,16 +21,25 @@ class Measurement:
     min_ms: float | None
     max_ms: float | None
     age_ms: float | None  # the median proven age
-    node: int | None      # the node that answered most often
+    node: int | None  # the node that answered most often
 
 
 def summarize(operation: Operation, region: str, limit_ms: float, samples: list[Sample]) -> Measurement:
     latencies = [sample.latency_ms for sample in samples if not sample.error]
     ages = [sample.age_ms for sample in samples if sample.age_ms is not None]
     nodes = Counter(sample.node for sample in samples if sample.node)
-    return Measurement(operation.name, region, limit_ms, len(samples), [sample.error for sample in samples if sample.error],
-                       median(latencies), min(latencies, default=None), max(latencies, default=None), median(ages),
-                       nodes.most_common(1)[0][0] if nodes else None)
+    return Measurement(
+        operation.name,
+        region,
+        limit_ms,
+        len(samples),
+        [sample.error for sample in samples if sample.error],
+        median(latencies),
+        min(latencies, default=None),
+        max(latencies, default=None),
+        median(ages),
+        nodes.most_common(1)[0][0] if nodes else None,
+    )
 
 
 def median(values: list[float]) -> float | None:
@@ -45,7 +54,7 @@ class Round:
     leader_region: str
     to_leader_ms: dict[str, float]  # by region
     measurements: list[Measurement]
-    problems: list[str]             # failed calls, and events that make the figures unreliable
+    problems: list[str]  # failed calls, and events that make the figures unreliable
 
     @property
     def title(self) -> str:
@@ -53,8 +62,10 @@ class Round:
 
     def rows(self) -> list[tuple[Operation, dict[str, Measurement]]]:
         """Each operation that was measured, with its measurements by region."""
-        rows = [(operation, {one.region: one for one in self.measurements if one.operation == operation.name})
-                for operation in OPERATIONS]
+        rows = [
+            (operation, {one.region: one for one in self.measurements if one.operation == operation.name})
+            for operation in OPERATIONS
+        ]
         return [(operation, by_region) for operation, by_region in rows if by_region]
 
 

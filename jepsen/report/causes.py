@@ -168,8 +168,11 @@ def _totals(checker: str, row: Json, listed: dict[str, int]) -> dict[str, int]:
 def evidence(results: Json, violations: list[Json], cause: str) -> str:
     """The first violation with that cause, or else the details of the check that failed."""
     sentences = [one["sentence"] for one in violations if one["group"] == cause]
-    details = [as_text(row.get("detail") or "") for row in objects(results, "checkers")
-               if row.get("name") == cause or isinstance(row.get("causes"), dict) and cause in row["causes"]]
+    details = [
+        as_text(row.get("detail") or "")
+        for row in objects(results, "checkers")
+        if row.get("name") == cause or isinstance(row.get("causes"), dict) and cause in row["causes"]
+    ]
     return next(iter(sentences + details), "") or "no details were recorded"
 
 
@@ -180,6 +183,7 @@ def worst_first(violations: list[Json], history: History) -> list[Json]:
     def place(one: Json) -> tuple[int, int, int]:
         age = ages.get(one["ops"][0], 0) if one["ops"] else 0
         return RANKS.get(one["group"], len(RANKS)), -age, one["at"] or 0
+
     return sorted(({**one, "group": cause_of(one["checker"], one["cause"])} for one in violations), key=place)
 
 

@@ -19,14 +19,24 @@ def added(results: Json, history: Path) -> Json:
     if "coverage" in results or not (found := evidence.read(history)):
         return results
     requested = [as_text(name) for field in ("faults", "left_out") for name in listed(found.header.get(field))]
-    covered = {"faults": dict(found.faults), "faults_not_run": [name for name in requested if name not in found.faults],
-               "crashes": dict(found.crashes), "not_exercised": _not_exercised(found, results)}
+    covered = {
+        "faults": dict(found.faults),
+        "faults_not_run": [name for name in requested if name not in found.faults],
+        "crashes": dict(found.crashes),
+        "not_exercised": _not_exercised(found, results),
+    }
     results = results | {"coverage": covered}
     if requested and covered["faults_not_run"] == requested:
-        results = _unknown(results, "faults", "none of the requested faults ran: increase --time, or name one in --faults")
+        results = _unknown(
+            results, "faults", "none of the requested faults ran: increase --time, or name one in --faults"
+        )
     if _too_few_successes(found):
-        results = _unknown(results, "operations", f"{found.successful_writes} of {found.attempted_writes:,} writes "
-                                                  "succeeded during the test, which is too few to judge it")
+        results = _unknown(
+            results,
+            "operations",
+            f"{found.successful_writes} of {found.attempted_writes:,} writes "
+            "succeeded during the test, which is too few to judge it",
+        )
     return results
 
 
@@ -34,13 +44,18 @@ def _too_few_successes(found: Evidence) -> bool:
     """Only writes count, because reads of a state that never changes cannot violate any guarantee."""
     if found.header.get("workload") in WITH_OWN_CLIENTS and not found.attempted_writes:
         return False
-    return (evidence.planned_seconds(found.header) is not None and found.successful_writes < evidence.ENOUGH_WRITES
-            and found.successful_writes <= LEAST_SHARE * found.attempted_writes)
+    return (
+        evidence.planned_seconds(found.header) is not None
+        and found.successful_writes < evidence.ENOUGH_WRITES
+        and found.successful_writes <= LEAST_SHARE * found.attempted_writes
+    )
 
 
 def _unknown(results: Json, name: str, reason: str) -> Json:
     """A violation stands, and so does an earlier reason."""
-    rows = [row for row in causes.objects(results, "checkers") if row.get("name") != name or row.get("valid") is not True]
+    rows = [
+        row for row in causes.objects(results, "checkers") if row.get("name") != name or row.get("valid") is not True
+    ]
     if all(row.get("name") != name for row in rows):
         rows.append({"name": name, "valid": "unknown", "checked": 0, "took_ms": 0, "detail": reason, "by": "harness"})
     return results | {"checkers": rows, "valid": False if results.get("valid") is False else "unknown"}
@@ -49,7 +64,11 @@ def _unknown(results: Json, name: str, reason: str) -> Json:
 def _not_exercised(found: Evidence, results: Json) -> list[str] | None:
     if found.header.get("external"):
         return None
-    occurred = {"a network partition": found.partitioned, "a crash": found.crashes, "power loss": found.crashes["power-loss"]}
+    occurred = {
+        "a network partition": found.partitioned,
+        "a crash": found.crashes,
+        "power loss": found.crashes["power-loss"],
+    }
     counts = results.get("situations")
     inside = situations.missing(counts, main_only=True) if isinstance(counts, dict) else []
     return [text for text, seen in occurred.items() if not seen] + [one.text for one in inside]
@@ -72,10 +91,14 @@ def lines(results: Json) -> list[str]:
     """The sentences that qualify a verdict."""
     if not isinstance(covered := results.get("coverage"), dict):
         return []
-    not_run, missing = (", ".join(map(as_text, listed(covered.get(field)))) for field in ("faults_not_run", "not_exercised"))
+    not_run, missing = (
+        ", ".join(map(as_text, listed(covered.get(field)))) for field in ("faults_not_run", "not_exercised")
+    )
     if covered.get("not_exercised") is None:
         missing = "unknown, because the harness neither injects nor sees the faults of a running cluster"
     elif "situations" not in results:
         missing = f"{missing or 'none of the main faults'}. Situations inside the nodes were not counted"
-    return [*([f"Requested faults that did not run: {not_run}."] if not_run else []),
-            f"Not exercised: {missing or 'none of the main situations'}."]
+    return [
+        *([f"Requested faults that did not run: {not_run}."] if not_run else []),
+        f"Not exercised: {missing or 'none of the main situations'}.",
+    ]

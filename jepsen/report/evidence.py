@@ -18,7 +18,9 @@ ENOUGH_WRITES = 100  # so many give the checkers something to compare, however m
 NOT_WRITES = ("read", "watch", "follow", "observe", "use")
 # For the lab and for earlier releases, whose histories have no `crash` lines.
 CRASH_OF_FAULT = {
-    **dict.fromkeys(("kill-one", "kill-leader", "kill-minority", "kill-all", "kill-staggered", "kill-returning", "down"), "kill"),
+    **dict.fromkeys(
+        ("kill-one", "kill-leader", "kill-minority", "kill-all", "kill-staggered", "kill-returning", "down"), "kill"
+    ),
     **dict.fromkeys(("power-loss", "outage", "disk-eio", "disk-glitch"), "power-loss"),
     "torn-write": "torn-write",
 }
@@ -30,7 +32,7 @@ class Evidence:
     faults: Counter[str] = field(default_factory=Counter)
     crashes: Counter[str] = field(default_factory=Counter)
     partitioned: bool = False
-    attempted_writes: int = 0   # both counts stop at ENOUGH_WRITES successes
+    attempted_writes: int = 0  # both counts stop at ENOUGH_WRITES successes
     successful_writes: int = 0
 
 
@@ -81,7 +83,9 @@ class _Reader:
         elif "crash" in row:
             self.found.crashes[as_text(row["crash"])] += 1
         elif "links" in row:
-            self.found.partitioned |= any(listed(link)[2:3] in (["cut"], ["blackhole"]) for link in listed(row["links"]))
+            self.found.partitioned |= any(
+                listed(link)[2:3] in (["cut"], ["blackhole"]) for link in listed(row["links"])
+            )
 
     def _operation(self, row: Json) -> None:
         self._start = min(self._start, count(row.get("invoked")) or 0)

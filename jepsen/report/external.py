@@ -27,19 +27,25 @@ def section(history: History) -> str:
     seen = observed.of(history)
     head, *levels = _levels(seen)
     columns = "".join(f'<th scope="col">{name}</th>' for name in head)
-    rows = "".join(f'<tr><th scope="row">{escape(level)}</th><td>{"</td><td>".join(cells)}</td></tr>' for level, *cells in levels)
+    rows = "".join(
+        f'<tr><th scope="row">{escape(level)}</th><td>{"</td><td>".join(cells)}</td></tr>' for level, *cells in levels
+    )
     events = "".join(f"<li>At {words.duration(at)}, {escape(what)}.</li>" for at, what in _events(seen)[:MAX_ROWS])
-    return ('<section id="observed" class="staleness" aria-labelledby="observed-title">'
-            f'<h2 id="observed-title">Elections and outages</h2><p class="lead">{_summary(seen)} '
-            'A level is unavailable while no node serves it.</p><div class="scroll"><table class="plain">'
-            f'<thead><tr>{columns}</tr></thead><tbody>{rows}</tbody></table></div><ul>{events}</ul></section>')
+    return (
+        '<section id="observed" class="staleness" aria-labelledby="observed-title">'
+        f'<h2 id="observed-title">Elections and outages</h2><p class="lead">{_summary(seen)} '
+        'A level is unavailable while no node serves it.</p><div class="scroll"><table class="plain">'
+        f"<thead><tr>{columns}</tr></thead><tbody>{rows}</tbody></table></div><ul>{events}</ul></section>"
+    )
 
 
 def _summary(seen: Json) -> str:
     ended_early = any(not one["recovered"] for one in seen["unavailable"].get("strong", ()))
     unread = " The test ended during an outage, so its last writes were not read back." if ended_early else ""
-    return (f"The test saw {words.plural(len(seen['elections']), 'election')} and "
-            f"{words.plural(len(seen['unreachable']), 'node outage')}. Only safety is judged.{unread}")
+    return (
+        f"The test saw {words.plural(len(seen['elections']), 'election')} and "
+        f"{words.plural(len(seen['unreachable']), 'node outage')}. Only safety is judged.{unread}"
+    )
 
 
 def _length(period: Json) -> str:

@@ -7,10 +7,18 @@ from typing import Iterator, NamedTuple
 from report.causes import Json
 from report.history import DECLINED, History
 
-WRITES = ("write", "delete", "cas", "append", "add", "transfer", "transaction")  # those that do not wait in a lock's queue
+WRITES = (
+    "write",
+    "delete",
+    "cas",
+    "append",
+    "add",
+    "transfer",
+    "transaction",
+)  # those that do not wait in a lock's queue
 ANSWERS = ("CONFLICT", "CONTENDED", "NOT_OPEN")  # the workloads' codes for requests that the cluster served
 SHORTEST_OUTAGE = 250_000  # us: half the default election timeout
-SLOWDOWN = 5               # an outage also exceeds this many median latencies, so that distance alone is none
+SLOWDOWN = 5  # an outage also exceeds this many median latencies, so that distance alone is none
 
 
 class Request(NamedTuple):
@@ -22,14 +30,21 @@ class Request(NamedTuple):
 
 def of(history: History) -> Json:
     """The field `observed` of results.json."""
-    return {"elections": _elections(history), "unreachable": _unreachable(history),
-            "unavailable": {level: list(_outages(requests)) for level, requests in _requests(history).items() if requests}}
+    return {
+        "elections": _elections(history),
+        "unreachable": _unreachable(history),
+        "unavailable": {level: list(_outages(requests)) for level, requests in _requests(history).items() if requests},
+    }
 
 
 def _elections(history: History) -> list[Json]:
     """Each leader of a later term than the first sample's. `at` is when a sample first showed it."""
     samples, found = history.samples, []
-    known = [(at, term, leader) for at, term, leader in zip(samples["at"], samples["term"], samples["leader"]) if term and leader]
+    known = [
+        (at, term, leader)
+        for at, term, leader in zip(samples["at"], samples["term"], samples["leader"])
+        if term and leader
+    ]
     newest = max((term for at, term, _ in known if at == samples["at"][0]), default=0)
     for at, term, leader in known:
         if term > newest:
@@ -79,7 +94,9 @@ def _requests(history: History) -> dict[str, list[Request]]:
     found: dict[str, list[Request]] = {level: [] for level in (*history.tables["level"].texts, "writes")}
     for i, (invoked, returned) in enumerate(zip(ops["invoked"], ops["returned"])):
         if (level := level_of(history, i)) and returned is not None:
-            found[level].append(Request(invoked, returned, was_served(history, i), not ops["node"][i] and waited(history, i)))
+            found[level].append(
+                Request(invoked, returned, was_served(history, i), not ops["node"][i] and waited(history, i))
+            )
     return found
 
 
@@ -95,6 +112,6 @@ def _outages(requests: list[Request]) -> Iterator[Json]:
             gaps.setdefault(bisect.bisect_left(successes, one.invoked), []).append(one)
     for position, waiting in gaps.items():
         recovered = position < len(successes)
-        until = min([max(one.returned for one in waiting), *successes[position:position + 1]])
+        until = min([max(one.returned for one in waiting), *successes[position : position + 1]])
         if any(one.flexible and until - one.invoked >= shortest for one in waiting):
             yield {"at": waiting[0].invoked, "until": until, "recovered": recovered}

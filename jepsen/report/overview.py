@@ -30,7 +30,7 @@ def fault_lanes(history: History, most: int) -> list[tuple[str, list[int]]]:
     flat = [(name, lane) for name, named in lanes.items() for lane in named]
     if len(flat) <= most:
         return flat
-    return [*flat[:most - 1], ("other faults", sorted(i for _, lane in flat[most - 1:] for i in lane))]
+    return [*flat[: most - 1], ("other faults", sorted(i for _, lane in flat[most - 1 :] for i in lane))]
 
 
 def leaders(history: History) -> list[tuple[int, int, int]]:
@@ -55,20 +55,30 @@ def draw(history: History, violations: Iterable[dict[str, Any]]) -> str:
         return ""
     places = [(i, one) for i, one in enumerate(violations) if one["at"] is not None]
     rows = [(name, "", _faults(history, lane)) for name, lane in fault_lanes(history, MAX_LANES)]
-    rows += [("leader", "tall", _leaders(history)), ("throughput", "chart", _throughput(history)),
-             ("violations", "tall", _violation_marks(history, places))]
-    shown = "".join(f'<span>{html.escape(name)}</span><svg class="{style}">{drawn}</svg>'
-                    for name, style, parts in rows if (drawn := "".join(parts)))
-    label = f"The whole run: {words.plural(len(history.faults), 'fault')}, {words.plural(len(places), 'violation')} listed"
-    return (f'<div class="strip" role="img" aria-label="{label}">{shown}'
-            f'<p><span>0</span><span>{words.length(history, history.end)}</span></p></div>')
+    rows += [
+        ("leader", "tall", _leaders(history)),
+        ("throughput", "chart", _throughput(history)),
+        ("violations", "tall", _violation_marks(history, places)),
+    ]
+    shown = "".join(
+        f'<span>{html.escape(name)}</span><svg class="{style}">{drawn}</svg>'
+        for name, style, parts in rows
+        if (drawn := "".join(parts))
+    )
+    label = (
+        f"The whole run: {words.plural(len(history.faults), 'fault')}, {words.plural(len(places), 'violation')} listed"
+    )
+    return (
+        f'<div class="strip" role="img" aria-label="{label}">{shown}'
+        f"<p><span>0</span><span>{words.length(history, history.end)}</span></p></div>"
+    )
 
 
 def _percent(history: History, at: int) -> float:
     return 100 * min(1.0, max(0.0, at / history.end))
 
 
-def _span(history: History, since: int, until: int | None, least: float = .25) -> tuple[float, float]:
+def _span(history: History, since: int, until: int | None, least: float = 0.25) -> tuple[float, float]:
     """x and width in percent."""
     x = _percent(history, since)
     return x, max(least, _percent(history, history.end if until is None else until) - x)
@@ -107,5 +117,7 @@ def _violation_marks(history: History, places: list[tuple[int, dict[str, Any]]])
     """One mark per violation, linked to its details. The most severe one is drawn last, on top."""
     for i, one in reversed(places):
         x, kind, width = min(99.4, _percent(history, one["at"])), "first" if i == 0 else "bad", 6 if i == 0 else 3
-        yield (f'<a href="#violation-{i + 1}" tabindex="-1"><rect class="{kind}" x="{x:.2f}%" width="{width}" height="100%">'
-               f'<title>{html.escape(one["sentence"])}</title></rect></a>')
+        yield (
+            f'<a href="#violation-{i + 1}" tabindex="-1"><rect class="{kind}" x="{x:.2f}%" width="{width}" height="100%">'
+            f'<title>{html.escape(one["sentence"])}</title></rect></a>'
+        )

@@ -12,8 +12,12 @@ WRONG_STATE = ("lost-write", "log-diverged", "wrong-value", "answers", "states")
 WRONG_EFFECT = ("not-failed", "duplicate", "wrong-sum", "exactly-once", "bank")
 TRANSACTIONAL = ("bank", "multi-register", "ranges")
 # Quorate's models whose results are not checked for linearizability, each with its own main property.
-WITHOUT_SEARCH = {"lock": "Mutual exclusion", "election": "Election safety", "expiry": "TTL expiry",
-                  "watch": "Ordered, exactly-once watches"}
+WITHOUT_SEARCH = {
+    "lock": "Mutual exclusion",
+    "election": "Election safety",
+    "expiry": "TTL expiry",
+    "watch": "Ordered, exactly-once watches",
+}
 # By model: the checkers with a time limit, apart from availability.
 TIMED_CHECKERS = {"lock": ("handover",), "election": ("handover", "liveness"), "watch": ("liveness",)}
 
@@ -22,12 +26,12 @@ TIMED_CHECKERS = {"lock": ("handover",), "election": ("handover", "liveness"), "
 class Property:
     name: str
     checker: str
-    unit: str                          # of the checker's count
+    unit: str  # of the checker's count
     meaning: str
     violated_by: tuple[str, ...] = ()  # causes that violate it, whichever checker found them
-    excused: tuple[str, ...] = ()      # causes of its own checker that belong to another property
-    doubted_by: tuple[str, ...] = ()   # causes that make it unknown
-    needs: tuple[str, ...] = ()        # other checkers that must have been conclusive
+    excused: tuple[str, ...] = ()  # causes of its own checker that belong to another property
+    doubted_by: tuple[str, ...] = ()  # causes that make it unknown
+    needs: tuple[str, ...] = ()  # other checkers that must have been conclusive
 
 
 @dataclass(frozen=True)
@@ -44,36 +48,101 @@ class Result:
         return f"{self.checked:,} {self.unit.removesuffix('s') if self.checked == 1 else self.unit}"
 
 
-LINEARIZABILITY = Property("Linearizability", "strong", "operations",
-                           "Strong reads and writes take effect in one order that respects real time",
-                           doubted_by=WRONG_STATE + WRONG_EFFECT, needs=("values", "operations"))
-SERIALIZABILITY = replace(LINEARIZABILITY, name="Strict serializability",
-                          meaning="Transactions and strong reads take effect in one order that respects real time")
-REAL_TIME = replace(LINEARIZABILITY, name="Real-time order", meaning="Log indexes of writes and strong reads respect real time")
-DURABILITY = Property("Durability", "index", "writes", "No acknowledged write is missing from a later state", ("lost-write",),
-                      doubted_by=WRONG_STATE + ("wrong-sum", "exactly-once", "bank", "write-order", "linearizable"),
-                      needs=("values",))
-RECOVERY = Property("Availability after faults", "availability", "faults", "Strong reads resume once a majority is healthy",
-                    excused=("errors-without-fault",))
-NO_ERRORS = Property("Availability without faults", "availability", "operations", "Errors are rare while no fault is active",
-                     excused=("availability",))
-LOCAL_READS = Property("Strong-local reads that were local", "local-reads", "reads", "Enough reads were local to test that level")
+LINEARIZABILITY = Property(
+    "Linearizability",
+    "strong",
+    "operations",
+    "Strong reads and writes take effect in one order that respects real time",
+    doubted_by=WRONG_STATE + WRONG_EFFECT,
+    needs=("values", "operations"),
+)
+SERIALIZABILITY = replace(
+    LINEARIZABILITY,
+    name="Strict serializability",
+    meaning="Transactions and strong reads take effect in one order that respects real time",
+)
+REAL_TIME = replace(
+    LINEARIZABILITY, name="Real-time order", meaning="Log indexes of writes and strong reads respect real time"
+)
+DURABILITY = Property(
+    "Durability",
+    "index",
+    "writes",
+    "No acknowledged write is missing from a later state",
+    ("lost-write",),
+    doubted_by=WRONG_STATE + ("wrong-sum", "exactly-once", "bank", "write-order", "linearizable"),
+    needs=("values",),
+)
+RECOVERY = Property(
+    "Availability after faults",
+    "availability",
+    "faults",
+    "Strong reads resume once a majority is healthy",
+    excused=("errors-without-fault",),
+)
+NO_ERRORS = Property(
+    "Availability without faults",
+    "availability",
+    "operations",
+    "Errors are rare while no fault is active",
+    excused=("availability",),
+)
+LOCAL_READS = Property(
+    "Strong-local reads that were local", "local-reads", "reads", "Enough reads were local to test that level"
+)
 OTHERS = (
     LOCAL_READS,
-    Property("Bounded staleness", "bounded", "reads", "Bounded reads are no older than their bound",
-             (), WRONG_STATE, WRONG_STATE),
-    Property("Read-your-writes and monotonic reads", "session", "reads", "Session reads include all that their client has seen",
-             (), WRONG_STATE, WRONG_STATE),
-    Property("Monotonic reads per node", "eventual", "reads", "Eventual reads on one node never go back in time",
-             (), WRONG_STATE, WRONG_STATE),
-    Property("Consistent prefix", "values", "reads", "Every read returns the state after a prefix of the log",
-             ("wrong-value", "log-diverged"), doubted_by=("lost-write", "strong") + WRONG_EFFECT),
+    Property(
+        "Bounded staleness",
+        "bounded",
+        "reads",
+        "Bounded reads are no older than their bound",
+        (),
+        WRONG_STATE,
+        WRONG_STATE,
+    ),
+    Property(
+        "Read-your-writes and monotonic reads",
+        "session",
+        "reads",
+        "Session reads include all that their client has seen",
+        (),
+        WRONG_STATE,
+        WRONG_STATE,
+    ),
+    Property(
+        "Monotonic reads per node",
+        "eventual",
+        "reads",
+        "Eventual reads on one node never go back in time",
+        (),
+        WRONG_STATE,
+        WRONG_STATE,
+    ),
+    Property(
+        "Consistent prefix",
+        "values",
+        "reads",
+        "Every read returns the state after a prefix of the log",
+        ("wrong-value", "log-diverged"),
+        doubted_by=("lost-write", "strong") + WRONG_EFFECT,
+    ),
     DURABILITY,
-    Property("Exactly-once writes", "exactly-once", "writes", "No write takes effect twice, or after a definite failure",
-             (), WRONG_STATE, WRONG_STATE, ("values",)),
+    Property(
+        "Exactly-once writes",
+        "exactly-once",
+        "writes",
+        "No write takes effect twice, or after a definite failure",
+        (),
+        WRONG_STATE,
+        WRONG_STATE,
+        ("values",),
+    ),
     Property("Bank invariants", "bank", "reads", "The total is constant, and balances match the transfers"),
     Property("Mutual exclusion", "lock", "operations", "A lock has one holder at a time, with increasing tokens"),
-    Property("Election safety", "election", "operations", "An election has one leader at a time, with increasing tokens"),
+    Property(
+        "Election safety", "election", "operations", "An election has one leader at a time, with increasing tokens"
+    ),
     Property("Fencing", "fencing", "writes", "No write of a former holder takes effect"),
     Property("Fairness", "fairness", "waits", "Waiting clients are served in order"),
     Property("Handover", "handover", "releases", "A waiting client takes over after a release"),
@@ -82,17 +151,28 @@ OTHERS = (
     Property("Ordered, exactly-once watches", "watch", "pages", "A watch delivers each change once and in order"),
     Property("Watch liveness", "liveness", "reports", "Watchers catch up within 10 s while a majority is healthy"),
     Property("Freshness certificates", "certificates", "replies", "The age and the log position in a reply are true"),
-    Property("Justified rejections", "refusals", "rejections", "No rejection contradicts its own figures or the history"),
+    Property(
+        "Justified rejections", "refusals", "rejections", "No rejection contradicts its own figures or the history"
+    ),
     RECOVERY,
     NO_ERRORS,
-    Property("Accurate health checks", "health", "answers", "No node is ready while its writes fail, or unready while it serves"),
+    Property(
+        "Accurate health checks",
+        "health",
+        "answers",
+        "No node is ready while its writes fail, or unready while it serves",
+    ),
     Property("Replica convergence", "verify", "members", "All members hold the same state at the end"),
     Property("Separation of clusters", "identity", "members", "No member accepts a node of another cluster"),
     # The workload all-features.
-    Property("Sequential write results", "answers", "writes", "Writes and transactions return the results of the log's order"),
+    Property(
+        "Sequential write results", "answers", "writes", "Writes and transactions return the results of the log's order"
+    ),
     Property("Consistent reads and scans", "states", "reads", "Reads of several keys show the state at one log index"),
     Property("Ordered, exactly-once watches", "watches", "pages", "A watch delivers each change once and in order"),
-    Property("Complete history", "past", "reads", "Every version stays readable until it is compacted or its retention ends"),
+    Property(
+        "Complete history", "past", "reads", "Every version stays readable until it is compacted or its retention ends"
+    ),
     Property("Leases", "leases", "replies", "A lease lasts for its TTL after each renewal, and lists exactly its keys"),
     Property("Session expiry", "sessions", "sessions", "Sessions expire when required, and not earlier"),
     Property("Mutual exclusion", "locks", "commands", "Locks are exclusive and guard their writes"),
@@ -100,54 +180,112 @@ OTHERS = (
     Property("Leader elections", "election-recipe", "operations", "The election workload passes all its checks"),
     Property("Access control", "intruder", "requests", "No unauthorized request succeeds"),
     Property("Authorized access", "users", "requests", "No authorized request is denied"),
-    Property("Replica agreement during faults", "replicas", "comparisons", "Members hold the same state at the same index"),
+    Property(
+        "Replica agreement during faults", "replicas", "comparisons", "Members hold the same state at the same index"
+    ),
     Property("Recovery after a restart", "restart", "nodes", "Every node serves all data after the final restart"),
     # The workloads of the etcd port.
-    Property("Monotonic etcd revisions", "etcd-order", "responses", "Reads and watches include all that their node has reported"),
+    Property(
+        "Monotonic etcd revisions",
+        "etcd-order",
+        "responses",
+        "Reads and watches include all that their node has reported",
+    ),
     Property("Results of etcd calls", "etcd-model", "calls", "Ranges, writes and transactions match a model of etcd"),
-    Property("Watches from any revision", "etcd-events", "responses", "Even a stalled watch gets exactly the selected events"),
-    Property("Compaction", "etcd-compaction", "revisions", "Exactly the revisions below the reported floor are unreadable"),
+    Property(
+        "Watches from any revision", "etcd-events", "responses", "Even a stalled watch gets exactly the selected events"
+    ),
+    Property(
+        "Compaction", "etcd-compaction", "revisions", "Exactly the revisions below the reported floor are unreadable"
+    ),
     Property("Locks and elections of etcd", "etcd-locks", "grants", "Only the first live key of a queue holds it"),
     # The workload neighbours.
-    Property("Isolation from neighbours", "losses", "checks", "Bystanders keep their locks, leases, keys, events and writes"),
-    Property("Service despite neighbours", "calls", "calls", "No call of a bystander fails while the cluster is healthy"),
-    Property("Latency despite neighbours", "latency", "waits", "No call or watch event of a bystander exceeds the time limit"),
-    Property("Throughput despite neighbours", "throughput", "checks", "Bystanders keep a third of their undisturbed throughput"),
+    Property(
+        "Isolation from neighbours", "losses", "checks", "Bystanders keep their locks, leases, keys, events and writes"
+    ),
+    Property(
+        "Service despite neighbours", "calls", "calls", "No call of a bystander fails while the cluster is healthy"
+    ),
+    Property(
+        "Latency despite neighbours", "latency", "waits", "No call or watch event of a bystander exceeds the time limit"
+    ),
+    Property(
+        "Throughput despite neighbours",
+        "throughput",
+        "checks",
+        "Bystanders keep a third of their undisturbed throughput",
+    ),
     Property("Bounded work", "work", "bursts", "Requests that should be cheap visit few database rows"),
     Property("Memory budget", "memory", "samples", "The resident memory of each node stays within --memory"),
     # The workload job-queue.
     Property("Exactly-once jobs", "jobs", "jobs", "Only the leader adds jobs, and each is completed exactly once"),
-    Property("Renewed keys", "renewals", "reads", "A read-modify-write neither shortens nor removes a key's TTL or lease"),
+    Property(
+        "Renewed keys", "renewals", "reads", "A read-modify-write neither shortens nor removes a key's TTL or lease"
+    ),
     Property("Consistent snapshots", "audits", "snapshots", "Jobs, claims and counters agree in every snapshot"),
     Property("Consistent mirror", "mirror", "copies", "A mirror holds the state at its revision, and catches up"),
     Property("Reported denials", "denials", "activities", "Every background activity reports a rejected password"),
     Property("Released locks", "releases", "releases", "A released lock is free within 5 s of recovery"),
     # The workload library.
-    Property("Outcomes of the library's writes", "library-writes", "calls",
-             "Writes, Update and Transact take effect as reported, in order and at most once"),
-    Property("Tokens of the library", "library-tokens", "calls",
-             "A token names the state that was read, and Seen() covers every reply"),
-    Property("Reads and scans of the library", "library-reads", "reads",
-             "Gets, scans and snapshots return exactly a state that their level allows"),
-    Property("Watches of the library", "library-watches", "pages",
-             "A watch delivers each change once and in order, and states a true age"),
-    Property("Mirrors of the library", "library-mirrors", "reports",
-             "A mirror's contents, position, age and callbacks are true"),
-    Property("Locks and leases of the library", "library-holds", "reports",
-             "A holder learns of its loss before expiry, and observers see real leaders"),
-    Property("Completion of the library's work", "library-ends", "checks",
-             "All waits end, all releases arrive, and no stopped callback runs"),
+    Property(
+        "Outcomes of the library's writes",
+        "library-writes",
+        "calls",
+        "Writes, Update and Transact take effect as reported, in order and at most once",
+    ),
+    Property(
+        "Tokens of the library",
+        "library-tokens",
+        "calls",
+        "A token names the state that was read, and Seen() covers every reply",
+    ),
+    Property(
+        "Reads and scans of the library",
+        "library-reads",
+        "reads",
+        "Gets, scans and snapshots return exactly a state that their level allows",
+    ),
+    Property(
+        "Watches of the library",
+        "library-watches",
+        "pages",
+        "A watch delivers each change once and in order, and states a true age",
+    ),
+    Property(
+        "Mirrors of the library",
+        "library-mirrors",
+        "reports",
+        "A mirror's contents, position, age and callbacks are true",
+    ),
+    Property(
+        "Locks and leases of the library",
+        "library-holds",
+        "reports",
+        "A holder learns of its loss before expiry, and observers see real leaders",
+    ),
+    Property(
+        "Completion of the library's work",
+        "library-ends",
+        "checks",
+        "All waits end, all releases arrive, and no stopped callback runs",
+    ),
     # A test has this row only if a client program failed.
     Property("No client crashes", "clients", "programs", "Every client program runs to its end"),
     # The workload everyday.
     Property("Service under load", "served", "calls", "Every call succeeds within its deadline"),
-    Property("Executed writes are answered", "answered", "writes", "A slow reader gets one complete reply for each execution"),
+    Property(
+        "Executed writes are answered", "answered", "writes", "A slow reader gets one complete reply for each execution"
+    ),
     Property("Memory is freed", "drained", "members", "No request or reply holds memory after the load"),
     Property("Leases and locks under load", "held", "holders", "Renewed leases and locks stay"),
     Property("Stable leadership", "leader", "members", "The leader and its term do not change"),
     Property("Readiness under load", "ready", "probes", "No load makes the leader unready"),
-    Property("Entries are sent once", "copies", "followers", "A follower receives at most 1.3 times the log's payloads"),
-    Property("Writes are logged once", "entries", "writes", "The log has at most 1.5 entries per write, apart from notices"),
+    Property(
+        "Entries are sent once", "copies", "followers", "A follower receives at most 1.3 times the log's payloads"
+    ),
+    Property(
+        "Writes are logged once", "entries", "writes", "The log has at most 1.5 entries per write, apart from notices"
+    ),
 )
 
 
@@ -155,8 +293,11 @@ def of(results: Json) -> list[Result]:
     """Linearizability or its transactional form, and then each property whose checker ran."""
     rows = {as_text(row.get("name", "?")): row for row in causes.objects(results, "checkers")}
     found = causes.found(results)
-    others = [_judge(one, _checked(one, rows, results), rows, found) for one in OTHERS
-              if one.checker in rows and (one is not NO_ERRORS or "operations_without_fault" in results)]
+    others = [
+        _judge(one, _checked(one, rows, results), rows, found)
+        for one in OTHERS
+        if one.checker in rows and (one is not NO_ERRORS or "operations_without_fault" in results)
+    ]
     if results.get("external"):
         others = _of_running_cluster(others, as_text(results.get("model")), bool(found))
     else:
@@ -180,8 +321,11 @@ def _of_running_cluster(judged: list[Result], model: str, invalid: bool) -> list
     timed = "unknown faults and other traffic may cause delays"
     reasons = dict.fromkeys(("availability", *TIMED_CHECKERS.get(model, ())), timed)
     reasons["verify"] = "it would read the keys of other users"
-    skipped = [Result(one.name, one.meaning, NOT_CHECKED, 0, one.unit, reasons[one.checker])
-               for one in OTHERS if one.checker in reasons]
+    skipped = [
+        Result(one.name, one.meaning, NOT_CHECKED, 0, one.unit, reasons[one.checker])
+        for one in OTHERS
+        if one.checker in reasons
+    ]
     return [*(_qualified(one, invalid) for one in judged), *skipped]
 
 

@@ -17,10 +17,10 @@ MAX_ROWS = 200
 class Recovery:
     fault: str
     at: int | None
-    outage: int | None   # us until a strong read was served. None: none was
+    outage: int | None  # us until a strong read was served. None: none was
     healthy: int | None  # the longest part of the outage with a fault-free majority. None: unknown
     judgement: str
-    explanation: str     # empty if the whole outage was within the limit
+    explanation: str  # empty if the whole outage was within the limit
 
 
 def limit_of(history: History, results: Json) -> int:
@@ -55,7 +55,9 @@ def _until(fault: Json, end: int) -> int:
 
 
 def _longest_healthy(faults: list[Json], nodes: int, begin: int, end: int) -> int:
-    edges = sorted({begin, end, *(max(begin, fault["at"]) for fault in faults), *(_until(fault, end) for fault in faults)})
+    edges = sorted(
+        {begin, end, *(max(begin, fault["at"]) for fault in faults), *(_until(fault, end) for fault in faults)}
+    )
     longest = current = 0
     for since, until in zip(edges, edges[1:]):
         touched = {node for fault in faults if fault["at"] <= since < _until(fault, end) for node in fault["nodes"]}
@@ -69,10 +71,16 @@ def _explain(judgement: str, outage: int | None, healthy: int, limit: int, fault
     if judgement == "too late":
         return f"A majority was free of faults for more than the limit of {allowed}, and served no strong read."
     if healthy > limit:
-        return (f"The limit of {allowed} could not be applied. A majority was free of faults for {had}, but it received too few "
-                f"strong reads, or the faults ({faults}) overlapped on one node or moved between nodes.")
+        return (
+            f"The limit of {allowed} could not be applied. A majority was free of faults for {had}, but it received too few "
+            f"strong reads, or the faults ({faults}) overlapped on one node or moved between nodes."
+        )
     if outage is None:
-        return f"No strong read succeeded before the test ended. A majority was free of faults for only {had} until then."
+        return (
+            f"No strong read succeeded before the test ended. A majority was free of faults for only {had} until then."
+        )
     during = f"for at most {had} at a time" if healthy else "at no time"
-    return (f"This is not a violation. The limit of {allowed} applies only while a majority is free of faults. "
-            f"Because of {faults}, that was the case {during} during this outage.")
+    return (
+        f"This is not a violation. The limit of {allowed} applies only while a majority is free of faults. "
+        f"Because of {faults}, that was the case {during} during this outage."
+    )

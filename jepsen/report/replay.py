@@ -42,5 +42,8 @@ def lines(history: History, results: causes.Json, violations: list[causes.Json])
     said = [f"{invitation(history)}:", f"  {words.repro(history)}"]
     if results.get("valid") is False and is_exact(history):
         at = violations[0]["at"] if violations else None
-        said += [f"Halt it at {'its end' if at is None else 'the violation'} for a debugger:", f"  {stop_command(history, at)}"]
+        said += [
+            f"Halt it at {'its end' if at is None else 'the violation'} for a debugger:",
+            f"  {stop_command(history, at)}",
+        ]
     return [*said, ""]

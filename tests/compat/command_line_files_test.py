@@ -30,10 +30,13 @@ class OneNode(Programs):
         shutil.unpack_archive(os.path.join(os.path.dirname(__file__), "etcd-3.5.tar.xz"), directory)
         self.program("quorate-convert", f"{directory}/data {directory}/backup -v")
         self.program("quorate-convert", f"{directory}/data {directory}/backup", USAGE)
-        self.program("quorate-convert", f"{directory}/snapshot.db {directory}/backup --force --verbose --cluster-id 7 --json"
-                     " --accept-corrupt-alarm",
-                     fields="backup bytes cluster revision term floor changes keys leases users roles access_control"
-                            " abort_bump warnings problems error")
+        self.program(
+            "quorate-convert",
+            f"{directory}/snapshot.db {directory}/backup --force --verbose --cluster-id 7 --json"
+            " --accept-corrupt-alarm",
+            fields="backup bytes cluster revision term floor changes keys leases users roles access_control"
+            " abort_bump warnings problems error",
+        )
 
     def test_export_skip_damaged(self) -> None:
         self.quorate("put saved v")
@@ -48,25 +51,33 @@ class OneNode(Programs):
         self.quorate("put k v")
         self.quorate("snapshot")
         self.quorate(f"backup {backup}")
-        self.inspect(f"--json backup {backup} --test-restore",
-                     fields="backup cluster index keys data_bytes leases users roles access_control restorable")
+        self.inspect(
+            f"--json backup {backup} --test-restore",
+            fields="backup cluster index keys data_bytes leases users roles access_control restorable",
+        )
         self.inspect("--help")
         self.inspect("", USAGE)
         self.inspect("nonsense", USAGE)
         self.inspect(f"identity {directory}-none", USAGE)
         for command in ("log", "snapshot", "backup"):
             self.inspect(f"{command} --help")
-        self.inspect(f"--json identity {directory}",
-                     fields="directory in_use identity cluster node uuid restored_from format current database generation"
-                            " installed")
+        self.inspect(
+            f"--json identity {directory}",
+            fields="directory in_use identity cluster node uuid restored_from format current database generation"
+            " installed",
+        )
 
         self.assertEqual(node.terminate(), 0)
         self.inspect(f"log {directory}", says="last:")
         self.inspect(f"--json log {directory} --entries 1..3 --limit 2", fields=LOG)
-        self.inspect(f"--json snapshot {directory} --verify",
-                     fields="database path files position verified kept_snapshots incoming_snapshot")
-        self.inspect(f"--json backup {backup} --verify",
-                     fields="backup file_bytes id cluster position configuration files verified")
+        self.inspect(
+            f"--json snapshot {directory} --verify",
+            fields="database path files position verified kept_snapshots incoming_snapshot",
+        )
+        self.inspect(
+            f"--json backup {backup} --verify",
+            fields="backup file_bytes id cluster position configuration files verified",
+        )
         self.restore(backup)
 
     def restore(self, backup):

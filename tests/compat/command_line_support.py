@@ -21,8 +21,14 @@ class Programs(unittest.TestCase):
         """`line`: the arguments as one types them. `prints`: all of its stdout but the end of the last line. `says`: a part of
         stdout or stderr. `fields`: names in the JSON on stdout. Returns stdout."""
         environment = {**os.environ, "QUORATE_ENDPOINTS": self.cluster.endpoints(), **dict(env)}
-        done = subprocess.run([BIN / name, *shlex.split(line)], input=stdin.encode(), capture_output=True, timeout=30,
-                              env=environment, check=False)
+        done = subprocess.run(
+            [BIN / name, *shlex.split(line)],
+            input=stdin.encode(),
+            capture_output=True,
+            timeout=30,
+            env=environment,
+            check=False,
+        )
         out, err = done.stdout.decode(errors="replace"), done.stderr.decode(errors="replace")
         with self.subTest(f"{name} {line}"):
             self.assertEqual(done.returncode, code, out[:500] + err[:500])

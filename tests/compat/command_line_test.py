@@ -67,15 +67,35 @@ def settings(node):
     """Every setting of quorated, as text."""
     other = node.id % 3 + 1
     address = dict(member.split("=") for member in node.members.split(","))[str(other)]
-    return {"id": str(node.id), "cluster": node.members, "cluster-name": "compat", "data-dir": str(node.data_dir),
-            "client-addr": node.endpoint, "advertise-client-addr": node.endpoint,
-            "peer-addr": f"127.0.0.1:{node.peer_port}", "peer-route": f"{other}={address}",
-            "http-addr": f"127.0.0.1:{node.http_port}", "log-level": "debug", "log-format": "json", "heartbeat": "50ms",
-            "election-timeout": "1s", "segment-bytes": "4MiB", "log-retain": "8MiB", "log-max": "16MiB",
-            "min-free-bytes": "1MiB", "max-database-bytes": "1GiB", "max-idempotency-bytes": "1GiB",
-            "snapshot-rate": "64MiB", "memtable-bytes": "8MiB",
-            "cache-bytes": "8MiB", "max-connections": "100", "max-in-flight-bytes": "4MiB", "max-client-bytes": "16MiB",
-            "slow-request": "2s", "memory": "1GiB"}
+    return {
+        "id": str(node.id),
+        "cluster": node.members,
+        "cluster-name": "compat",
+        "data-dir": str(node.data_dir),
+        "client-addr": node.endpoint,
+        "advertise-client-addr": node.endpoint,
+        "peer-addr": f"127.0.0.1:{node.peer_port}",
+        "peer-route": f"{other}={address}",
+        "http-addr": f"127.0.0.1:{node.http_port}",
+        "log-level": "debug",
+        "log-format": "json",
+        "heartbeat": "50ms",
+        "election-timeout": "1s",
+        "segment-bytes": "4MiB",
+        "log-retain": "8MiB",
+        "log-max": "16MiB",
+        "min-free-bytes": "1MiB",
+        "max-database-bytes": "1GiB",
+        "max-idempotency-bytes": "1GiB",
+        "snapshot-rate": "64MiB",
+        "memtable-bytes": "8MiB",
+        "cache-bytes": "8MiB",
+        "max-connections": "100",
+        "max-in-flight-bytes": "4MiB",
+        "max-client-bytes": "16MiB",
+        "slow-request": "2s",
+        "memory": "1GiB",
+    }
 
 
 def as_flags(node):
@@ -135,20 +155,28 @@ class ThreeNodes(Programs):
         node = self.cluster.leader()
         expected = {"prefixes": [{"prefix": "compat-global/"}], "wait_ms": 20}
         self.assertEqual(json.loads(node.http("/global")[1]), expected)
-        wait_until(lambda: json.loads(node.http("/cluster", timeout=30)[1]).get("global") == expected, 30, "no prefixes")
+        wait_until(
+            lambda: json.loads(node.http("/cluster", timeout=30)[1]).get("global") == expected, 30, "no prefixes"
+        )
         self.quorate("global remove compat-global/")
 
     def test_idempotency_keys_and_tests_of_programs(self):
         self.quorate("put idempotent 1 --idempotency-key compat")
         self.quorate("put idempotent 1 --idempotency-key compat --node 9 --json", 6, says='"earlier_call_unknown":true')
-        self.quorate("test --seeds 1..2 --faults stale,lost-reply,lost-request,late,pause,delayed-watch,broken-watch "
-                     "--setup true --timeout 1m -- true", 4, says="INCONCLUSIVE")
+        self.quorate(
+            "test --seeds 1..2 --faults stale,lost-reply,lost-request,late,pause,delayed-watch,broken-watch "
+            "--setup true --timeout 1m -- true",
+            4,
+            says="INCONCLUSIVE",
+        )
         self.quorate("test --replay stale:1.2 -- false", 3)
 
     def test_help(self):
         self.quorate("--help")
         self.quorate("--version", says="quorate ")
-        for command in ("put get del cas incr append txn lock scan import status snapshot backup bench completion").split():
+        for command in (
+            "put get del cas incr append txn lock scan import status snapshot backup bench completion"
+        ).split():
             self.quorate(f"{command} --help")
         for line in ("", "nonsense", "put", "get k --no-such-flag"):
             self.quorate(line, USAGE)
@@ -176,8 +204,14 @@ class ThreeNodes(Programs):
         shown = self.quorate("--verbose --json get level", fields=f"key level value found client_age_ms {PROOF}")
         token = json.loads(shown)["token"]
         self.wait_applied()
-        for level in ("strong", "eventual", "bounded:5s", "bounded:5s,lag=10", f"session:{token}",
-                      f"bounded:5s,session:{token}"):
+        for level in (
+            "strong",
+            "eventual",
+            "bounded:5s",
+            "bounded:5s,lag=10",
+            f"session:{token}",
+            f"bounded:5s,session:{token}",
+        ):
             self.quorate(f"get level --read {level}", prints="five")
         self.quorate("get level --read bounded:1us --on-unmet refuse", REFUSED, says="STALE")
         self.quorate("get level --read bounded:1us --on-unmet serve")
@@ -210,18 +244,27 @@ class ThreeNodes(Programs):
         self.quorate("incr n 11")
         self.quorate(f"txn {file}", prints="n\t10\nt/1\ta b\\nAz")
         self.quorate("txn -", COMPARE_FAILED, stdin=TRANSACTION, says="n\t10")
-        self.quorate("--json txn -", COMPARE_FAILED, stdin=TRANSACTION,
-                     fields=f"succeeded results operation key found value index {PROOF}")
+        self.quorate(
+            "--json txn -",
+            COMPARE_FAILED,
+            stdin=TRANSACTION,
+            fields=f"succeeded results operation key found value index {PROOF}",
+        )
 
     def test_import_scan_and_delete(self):
         file = self.cluster.directory / "lines"
         file.write_text("r/1\tv\\x00\\n\nr/2\tw\n", encoding="utf-8")
         self.quorate(f"import --format lines {file}")
-        self.quorate("--json import --format jsonl --prefix r/ -", OTHER,
-                     stdin='{"key":"3","value":"x"}\n{"key_base64":"/w==","value_base64":"/w=="}\nnonsense\n',
-                     fields="written bytes resent refused unknown skipped seconds interrupted error")
+        self.quorate(
+            "--json import --format jsonl --prefix r/ -",
+            OTHER,
+            stdin='{"key":"3","value":"x"}\n{"key_base64":"/w==","value_base64":"/w=="}\nnonsense\n',
+            fields="written bytes resent refused unknown skipped seconds interrupted error",
+        )
         self.quorate("import --format debian --prefix r/ -", stdin="Package: 4\nVersion: 1\n")
-        self.quorate("scan r/", prints="r/1\tv\\x00\\n\nr/2\tw\nr/3\tx\nr/4\tPackage: 4\\nVersion: 1\\n\nr/\\xff\t\\xff")
+        self.quorate(
+            "scan r/", prints="r/1\tv\\x00\\n\nr/2\tw\nr/3\tx\nr/4\tPackage: 4\\nVersion: 1\\n\nr/\\xff\t\\xff"
+        )
         self.quorate("scan r/ --from r/2 --to r/4 --keys-only", prints="r/2\nr/3")
         self.wait_applied()
         self.quorate("scan r/ --page 1 --limit 2 --keys-only --read eventual --on-unmet wait", prints="r/1\nr/2")
@@ -250,8 +293,11 @@ class ThreeNodes(Programs):
 
     def test_an_import_can_omit_attached_keys(self):
         """Added in release 0.6.0."""
-        self.quorate("import --format etcd --omit-attached -", stdin='{"key":"YQ==","value":"YQ==","lease":7}',
-                     says="had a lease")
+        self.quorate(
+            "import --format etcd --omit-attached -",
+            stdin='{"key":"YQ==","value":"YQ==","lease":7}',
+            says="had a lease",
+        )
 
     def test_elections(self):
         self.quorate("elect e a --ttl 5s --wait 1s -- sh -c 'exit 7'", 7)
@@ -277,8 +323,9 @@ class ThreeNodes(Programs):
         self.quorate("--json status", fields=STATUS)
         self.quorate("--json --node 2 snapshot", fields="node index term bytes files took_ms log_first_index error")
         file = self.cluster.directory / "backup"
-        self.quorate(f"--json backup {file}",
-                     fields="file node index term bytes files cluster_id incarnation seconds error")
+        self.quorate(
+            f"--json backup {file}", fields="file node index term bytes files cluster_id incarnation seconds error"
+        )
         self.quorate(f"backup {file}", USAGE)
         self.quorate(f"--node 1 backup --force {file}")
         self.quorate(f"--json backup --dir {file}s --keep 1", fields="file index recorded removed warnings error")
@@ -291,26 +338,44 @@ class ThreeNodes(Programs):
         self.quorate("role set --help", says="--backup")
 
     def test_users(self):
-        self.quorate("whoami", prints="nobody: no client's certificate, and no name with a secret\n"
-                                      "not enforced: everybody may do everything (quorate access on)")
+        self.quorate(
+            "whoami",
+            prints="nobody: no client's certificate, and no name with a secret\n"
+            "not enforced: everybody may do everything (quorate access on)",
+        )
         self.quorate("--json user list", fields="asked_by administers enforced index users roles error")
         self.quorate("--json role list", fields="asked_by administers enforced index users roles error")
         self.quorate("role set a --grant read,write:a/", REFUSED)  # they need TLS
 
     def test_bench(self):
-        self.quorate("--json bench --workload put --clients 4 --connections 1 --threads 1 --rate 500 --max-in-flight 100"
-                     " --keys 10 --value-size 10 --duration 200ms --warmup 10ms --interval 100ms --seed 2 --preload --read strong"
-                     " --on-unmet wait",
-                     fields=BENCH)
+        self.quorate(
+            "--json bench --workload put --clients 4 --connections 1 --threads 1 --rate 500 --max-in-flight 100"
+            " --keys 10 --value-size 10 --duration 200ms --warmup 10ms --interval 100ms --seed 2 --preload --read strong"
+            " --on-unmet wait",
+            fields=BENCH,
+        )
         for workload in ("get", "ycsb-a", "ycsb-b", "ycsb-c", "incr", "append", "txn"):
-            self.quorate(f"bench --workload {workload} --keys 10 --clients 2 --connections 1 --duration 50ms --warmup 0s"
-                         " --no-preload")
+            self.quorate(
+                f"bench --workload {workload} --keys 10 --clients 2 --connections 1 --duration 50ms --warmup 0s"
+                " --no-preload"
+            )
         for workload in ("cas", "ycsb-e", "ycsb-f"):
-            self.quorate(f"bench --workload {workload} --keys 10 --clients 2 --connections 1 --duration 50ms --warmup 0s")
+            self.quorate(
+                f"bench --workload {workload} --keys 10 --clients 2 --connections 1 --duration 50ms --warmup 0s"
+            )
 
     def test_an_interrupted_bench(self):
-        command = [BIN / "quorate", "--endpoints", self.cluster.endpoints(), "--json", "bench", "--keys", "10",
-                   "--interval", "100ms"]
+        command = [
+            BIN / "quorate",
+            "--endpoints",
+            self.cluster.endpoints(),
+            "--json",
+            "bench",
+            "--keys",
+            "10",
+            "--interval",
+            "100ms",
+        ]
         with subprocess.Popen(command, stdout=subprocess.PIPE, text=True) as bench:
             bench.stdout.readline()  # it is at work
             bench.send_signal(signal.SIGINT)
@@ -337,9 +402,19 @@ class ThreeNodes(Programs):
         self.wait_applied()
         self.quorate(f"--config {file} get s", fields="value", says=eventual)
         self.quorate("get s", env={"QUORATE_CONFIG": str(file)}, fields="value", says=eventual)
-        self.quorate("get s", says=eventual,
-                     env={"QUORATE_JSON": "1", "QUORATE_VERBOSE": "1", "QUORATE_DEADLINE": "5s", "QUORATE_NODE": str(leader.id),
-                          "QUORATE_CLUSTER_ID": str(cluster_id), "QUORATE_READ": "eventual", "QUORATE_ON_UNMET": "wait"})
+        self.quorate(
+            "get s",
+            says=eventual,
+            env={
+                "QUORATE_JSON": "1",
+                "QUORATE_VERBOSE": "1",
+                "QUORATE_DEADLINE": "5s",
+                "QUORATE_NODE": str(leader.id),
+                "QUORATE_CLUSTER_ID": str(cluster_id),
+                "QUORATE_READ": "eventual",
+                "QUORATE_ON_UNMET": "wait",
+            },
+        )
 
     def test_two_nodes_stand_still(self):
         """The leader takes a write that nobody else will: its outcome is unknown. A follower takes none."""
@@ -349,7 +424,9 @@ class ThreeNodes(Programs):
             node.pause()
         try:
             for node, outcome in ((leader, UNKNOWN), (followers[0], DEADLINE)):
-                self.quorate(f"--endpoints {node.endpoint} --deadline 300ms --json put k lost", outcome, fields=f"key {REFUSAL}")
+                self.quorate(
+                    f"--endpoints {node.endpoint} --deadline 300ms --json put k lost", outcome, fields=f"key {REFUSAL}"
+                )
         finally:
             for node in followers:
                 node.resume()
@@ -379,7 +456,9 @@ class ThreeNodes(Programs):
         """Added in release 0.10.0."""
         with Connection(self.cluster.leader().address, timeout=10) as connection:
             session = connection.write(open_session_command(600_000_000), 10_000).mod_index
-            self.assertTrue(connection.write(in_session(put_command(b"listed", b"v", attach=True), session, 1), 10_000).ok)
+            self.assertTrue(
+                connection.write(in_session(put_command(b"listed", b"v", attach=True), session, 1), 10_000).ok
+            )
             for name in (b"sessions/%d" % session, b"owners/bGlzdGVk:bGlzdGVl"):
                 row = json.loads(connection.call_many([(11, encode((1, 10_000)), name)])[0].value)["sessions"][0]
                 self.assertLessEqual(set("id address age_seconds age_at_least ttl_ms keys more_keys".split()), set(row))
@@ -408,7 +487,9 @@ class ThreeNodes(Programs):
             self.program(name, line, says='tls-authority="file.crt"')
             for variable, flag in ((old, "--tls-ca"), (new, "--tls-authority")):
                 self.program(name, line, env={variable: "variable.crt"}, says='tls-authority="variable.crt"')
-                self.program(name, f"{line} {flag} flag.crt", env={variable: "variable.crt"}, says='tls-authority="flag.crt"')
+                self.program(
+                    name, f"{line} {flag} flag.crt", env={variable: "variable.crt"}, says='tls-authority="flag.crt"'
+                )
                 self.program(name, "--help", says=flag)
                 self.program(name, "--help", says=variable)
             self.program(name, line, USAGE, env={old: "a", new: "b"}, says="another value")
@@ -418,8 +499,10 @@ class ThreeNodes(Programs):
         for flag in ("--administers", "--admin"):
             self.quorate(f"role set a {flag}", REFUSED)  # parsed, but roles need TLS
         self.assertRegex(self.quorate("role set --help"), r"--admin\b")
-        self.assertLessEqual({"--tls-ca", "--tls-authority", "--admin", "--administers"},
-                             set(re.findall(r"--[a-z-]+", self.quorate("completion bash"))))
+        self.assertLessEqual(
+            {"--tls-ca", "--tls-authority", "--admin", "--administers"},
+            set(re.findall(r"--[a-z-]+", self.quorate("completion bash"))),
+        )
 
     def test_opening_writes(self):
         """Added in release 0.4.0."""
@@ -450,20 +533,29 @@ class ThreeNodes(Programs):
         """Added in release 0.10.0."""
         node = shlex.join(as_flags(self.cluster[1]))
         for value in ("7", "off"):
-            self.program("quorated", f"{node} --hold-feature-version {value} --print-config", says="hold-feature-version")
+            self.program(
+                "quorated", f"{node} --hold-feature-version {value} --print-config", says="hold-feature-version"
+            )
 
     def test_etcd_settings(self):
         """Added in release 0.6.0."""
         node = shlex.join(as_flags(self.cluster[1]))
-        values = {"etcd-addr": "db1:2379", "advertise-etcd-addr": "https://kv.example:443", "etcd-serializable": "bounded:1s",
-                  "max-etcd-connections": "123"}
+        values = {
+            "etcd-addr": "db1:2379",
+            "advertise-etcd-addr": "https://kv.example:443",
+            "etcd-serializable": "bounded:1s",
+            "max-etcd-connections": "123",
+        }
         flags = " ".join(f"--{flag} {value}" for flag, value in values.items())
         variables = {"QUORATE_" + flag.upper().replace("-", "_"): value for flag, value in values.items()}
         for value in values.values():
             self.program("quorated", f"{node} {flags} --print-config", says=value)
             self.program("quorated", f"{node} --print-config", env=variables, says=value)
-        self.program("quorated", f"{node} --etcd-addr db1:2379 --etcd-serializable strong-local --print-config",
-                     says="strong-local")
+        self.program(
+            "quorated",
+            f"{node} --etcd-addr db1:2379 --etcd-serializable strong-local --print-config",
+            says="strong-local",
+        )
         self.quorate("--json member list", fields="etcd_url")
 
     def test_etcd_token_ttl(self):
@@ -473,8 +565,12 @@ class ThreeNodes(Programs):
 
     def test_etcd_certificates_and_version(self):
         node = shlex.join(as_flags(self.cluster[1])) + " --etcd-addr db1:2379 --print-config"
-        settings = {"etcd-tls-authority": "ca.crt", "etcd-tls-certificate": "server.crt", "etcd-tls-key": "server.key",
-                    "etcd-version": "3.5.99"}
+        settings = {
+            "etcd-tls-authority": "ca.crt",
+            "etcd-tls-certificate": "server.crt",
+            "etcd-tls-key": "server.key",
+            "etcd-version": "3.5.99",
+        }
         flags = " ".join(f"--{name} {value}" for name, value in settings.items())
         variables = {"QUORATE_" + name.upper().replace("-", "_"): value for name, value in settings.items()}
         for value in settings.values():
@@ -512,11 +608,16 @@ class ThreeNodes(Programs):
         node = self.cluster.leader()
         answers = {path: node.http(path) for path in ("/healthz", "/readyz", "/status", "/metrics")}
         self.assertEqual({code for code, _ in answers.values()}, {200}, answers)
-        self.check_fields(answers["/status"][1], "id role term leader commit applied cluster_id incarnation peers log_bytes"
-                                                 " database_bytes disk_full ready")
+        self.check_fields(
+            answers["/status"][1],
+            "id role term leader commit applied cluster_id incarnation peers log_bytes"
+            " database_bytes disk_full ready",
+        )
         self.assertEqual([name for name in METRICS.split() if f"quorate_{name}" not in answers["/metrics"][1]], [])
         for path in ("/cluster", "/cluster/history"):
-            self.check_fields(node.http(path, timeout=30)[1], "node at_ms visibility members findings incidents requests")
+            self.check_fields(
+                node.http(path, timeout=30)[1], "node at_ms visibility members findings incidents requests"
+            )
 
 
 if __name__ == "__main__":

@@ -31,7 +31,9 @@ class Data(unittest.TestCase):
         self.addCleanup(shutil.rmtree, self.directory, ignore_errors=True)
         with tarfile.open(self.archive) as archive:
             archive.extractall(self.directory)
-        self.records = json.loads(self.archive.with_name(self.archive.name.replace(".tar.xz", ".json")).read_text("utf-8"))
+        self.records = json.loads(
+            self.archive.with_name(self.archive.name.replace(".tar.xz", ".json")).read_text("utf-8")
+        )
 
     def quorate(self, cluster, *arguments):
         return output_of(cluster, *arguments).decode()
@@ -68,7 +70,13 @@ class Data(unittest.TestCase):
         text = self.directory / "transaction"
         text.write_text("if\n number new/count < 1\nthen\n incr new/count\n")
         mortal = ("put", "new/mortal", "value", "--ttl", "1h")
-        for command in (("txn", text), mortal, ("touch", "new/key", "1h"), ("history", "on", "--yes"), ("lease", "grant", "1h")):
+        for command in (
+            ("txn", text),
+            mortal,
+            ("touch", "new/key", "1h"),
+            ("history", "on", "--yes"),
+            ("lease", "grant", "1h"),
+        ):
             code, _, err = cluster.quorate("--deadline", "10s", *command)
             self.assertEqual(code, 1, err)
             self.assertIn(b"node 3 runs an older one", err)

@@ -6,24 +6,32 @@ import unittest
 from harness import command_line, fault_list, test
 from harness.timed_search import service, summary
 
-REPLAY = ("test --simulate -w cas -n halves,disk-glitch --nodes 3 --read strong --time 4s --rate 150 --clients 20 --timeout 1s "
-          "--seed 7 --network virtual --faults halves@0.5-2.25/network/0").split()
+REPLAY = (
+    "test --simulate -w cas -n halves,disk-glitch --nodes 3 --read strong --time 4s --rate 150 --clients 20 --timeout 1s "
+    "--seed 7 --network virtual --faults halves@0.5-2.25/network/0"
+).split()
 
 
 class Commands(unittest.TestCase):
     def test_a_shrunk_test(self):
         plan, _ = command_line.test_plan(command_line.parse([*REPLAY, "--stop-at", "1.5s"]))
         self.assertEqual((plan.arguments(), plan.stop_at), (REPLAY, 1.5))
-        self.assertEqual([(one.name, one.at, one.until, one.seed) for one in test.schedule(plan)],
-                         [("halves", 0.5, 2.25, "7/network/0")])
+        self.assertEqual(
+            [(one.name, one.at, one.until, one.seed) for one in test.schedule(plan)],
+            [("halves", 0.5, 2.25, "7/network/0")],
+        )
 
     def test_the_workload_and_the_faults_for_links(self):
         plan, _ = command_line.test_plan(command_line.parse("test --simulate -w everyday --seed 7".split()))
         self.assertIn("everyday", plan.arguments())
-        plan, _ = command_line.test_plan(command_line.parse("test --simulate -w everyday --above-ceiling --old /old".split()))
+        plan, _ = command_line.test_plan(
+            command_line.parse("test --simulate -w everyday --above-ceiling --old /old".split())
+        )
         self.assertLessEqual({"--above-ceiling", "/old"}, set(plan.arguments()))
         for names in ("transfers", "narrow,mtu,silence"):
-            plan, _ = command_line.test_plan(command_line.parse(f"test --simulate -n {names} --time 600 --seed 7".split()))
+            plan, _ = command_line.test_plan(
+                command_line.parse(f"test --simulate -n {names} --time 600 --seed 7".split())
+            )
             self.assertEqual({one.name for one in test.schedule(plan)}, {"narrow", "mtu", "silence"})
 
     def test_the_workload_of_the_library(self):
@@ -35,9 +43,23 @@ class Commands(unittest.TestCase):
 
     def test_the_stories(self):
         plan, _ = command_line.test_plan(command_line.parse("test --simulate -n stories,cut-clients".split()))
-        self.assertLessEqual({"swap-quorum", "crash-points", "crash-at-switch", "bit-flips", "lost-replies", "leader-in-minority",
-                              "chase-leader", "duel", "figure-eight", "orphan-change", "stale-leader",
-                              "cut-clients"}, set(plan.nemeses))
+        self.assertLessEqual(
+            {
+                "swap-quorum",
+                "crash-points",
+                "crash-at-switch",
+                "bit-flips",
+                "lost-replies",
+                "leader-in-minority",
+                "chase-leader",
+                "duel",
+                "figure-eight",
+                "orphan-change",
+                "stale-leader",
+                "cut-clients",
+            },
+            set(plan.nemeses),
+        )
 
     def test_the_faults_of_tables(self):
         plan, _ = command_line.test_plan(command_line.parse("test --simulate -n failed-reads,bad-blocks".split()))
@@ -51,11 +73,15 @@ class Commands(unittest.TestCase):
         total = summary.Summary()
         total.add_service({service.Group("halves", "eventual", False): service.Tally(3, 2, 1)})
         self.assertLessEqual({"service", "grid", "example"}, set(total.to_json()))
-        self.assertLessEqual({"fault", "level", "pinned", "operations", "served", "worst_staleness_us"},
-                             set(total.to_json()["service"][0]))
+        self.assertLessEqual(
+            {"fault", "level", "pinned", "operations", "served", "worst_staleness_us"},
+            set(total.to_json()["service"][0]),
+        )
 
     def test_a_running_cluster(self):
-        plan, _ = command_line.test_plan(command_line.parse("test -w set --endpoints 127.0.0.1:1 --prefix team/".split()))
+        plan, _ = command_line.test_plan(
+            command_line.parse("test -w set --endpoints 127.0.0.1:1 --prefix team/".split())
+        )
         self.assertIn("--endpoints 127.0.0.1:1 --prefix team/", " ".join(plan.arguments()))
 
     def test_the_shape_of_a_cluster(self):

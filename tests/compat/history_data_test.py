@@ -29,7 +29,9 @@ class HistoryData(unittest.TestCase):
         before = stable_output(cluster, "get", "h/counter")[0]
         stable_output(cluster, "incr", "h/counter")
         after = stable_output(cluster, "get", "h/counter")[0]
-        self.assertEqual((after["version"], after["create_revision"]), (before["version"] + 1, before["create_revision"]))
+        self.assertEqual(
+            (after["version"], after["create_revision"]), (before["version"] + 1, before["create_revision"])
+        )
         self.assertEqual(stable_output(cluster, "lease", "revoke", "7")[0]["deleted"], 2)
         check_identical(self, cluster)
 

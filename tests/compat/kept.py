@@ -13,14 +13,40 @@ HERE = pathlib.Path(__file__).parent
 # Made into the cluster's identity by 2ad2723, so no real addresses: the directories open on any ports.
 MEMBERS = "1=first:7101,2=second:7101,3=third:7101"
 # The fields of the CLI's output that depend on neither the time nor the node.
-STABLE_FIELDS = ("key", "value", "index", "create_revision", "version", "deleted", "lease", "keys", "enabled", "prefix", "floor",
-                 "retention_ms", "max_bytes")
+STABLE_FIELDS = (
+    "key",
+    "value",
+    "index",
+    "create_revision",
+    "version",
+    "deleted",
+    "lease",
+    "keys",
+    "enabled",
+    "prefix",
+    "floor",
+    "retention_ms",
+    "max_bytes",
+)
 
 
 def kept_cluster(directories):
     """Three nodes that are not started yet, on directories/node1 to node3."""
-    cluster = Cluster(3, flags=["--cluster-name", "kept", "--segment-bytes", "256KiB", "--log-retain", "256KiB",
-                                "--log-max", "1MiB", "--cache-bytes", "8MiB"])
+    cluster = Cluster(
+        3,
+        flags=[
+            "--cluster-name",
+            "kept",
+            "--segment-bytes",
+            "256KiB",
+            "--log-retain",
+            "256KiB",
+            "--log-max",
+            "1MiB",
+            "--cache-bytes",
+            "8MiB",
+        ],
+    )
     for node in cluster:
         node.members = MEMBERS
         node.data_dir = directories / f"node{node.id}"
@@ -33,8 +59,10 @@ def pack(directory, archive):
     """Archives the stopped nodes of kept_cluster(directory), and directory/backup."""
     for lock in directory.glob("node*/LOCK"):
         lock.unlink()
-    subprocess.run(["tar", "-C", directory, "-S", "--owner=0", "--group=0", "-cJf", archive, "node1", "node2", "node3", "backup"],
-                   check=True)
+    subprocess.run(
+        ["tar", "-C", directory, "-S", "--owner=0", "--group=0", "-cJf", archive, "node1", "node2", "node3", "backup"],
+        check=True,
+    )
 
 
 def output_of(cluster, *arguments, stdin=b""):
@@ -63,7 +91,9 @@ def check_history_can_be_enabled(test, cluster, key):
     index = stable_output(cluster, "put", key, "new")[0]["index"]
     for node in cluster:
         test.assertEqual(stable_output(cluster, "--node", node.id, "get", key, "--read", f"as-of:{floor}"), [first])
-    versions = [(one["index"], one["create_revision"], one["version"]) for one in stable_output(cluster, "history", "show", key)]
+    versions = [
+        (one["index"], one["create_revision"], one["version"]) for one in stable_output(cluster, "history", "show", key)
+    ]
     test.assertEqual(versions, [(old["index"], old["index"], 1), (index, old["index"], 2)])
     check_identical(test, cluster)
 

@@ -17,9 +17,11 @@ READABLE_DATABASE = ("--hold-feature-version", "19")
 
 def write_until_compacted(cluster, node):
     """The values are short, because the old release cannot open a database with separate values."""
+
     def write():
         cluster.administer("put", "filler", "v" * 1_500)
         return node.says("log_first_index") > 1
+
     wait_until(write, 60, "a compaction of the log")
 
 
@@ -53,8 +55,11 @@ class LateRollback(unittest.TestCase):
         self.assertEqual(node.terminate(), 0)
         node.binary, node.flags = old_binary, list(log_flags)  # The old release has no holds.
         node.start()
-        wait_until(lambda: f"RELEASE TOO OLD node {node.id}" in " ".join(cluster.quorate("doctor")[1].decode().split()), 30,
-                   lambda: cluster.quorate("doctor")[1].decode() + cluster.logs())
+        wait_until(
+            lambda: f"RELEASE TOO OLD node {node.id}" in " ".join(cluster.quorate("doctor")[1].decode().split()),
+            30,
+            lambda: cluster.quorate("doctor")[1].decode() + cluster.logs(),
+        )
         self.assertEqual(cluster.quorate("--deadline", "10s", "put", "key", "after", ids=others)[0], 0)
         self.assertFalse(node.ready())
         code, out, _ = cluster.quorate("--deadline", "2s", "--node", node.id, "get", "key", "--read", "strong")

@@ -56,7 +56,9 @@ class Links(unittest.TestCase):
 
     def test_statistics(self):
         seconds = wait_until(lambda: json.loads(self.node.http("/history/1", 30)[1])["seconds"], 30, "no sample")
-        self.assertLessEqual({"sent_packets", "resent_packets", "delivered_bytes", "queued_bytes"}, seconds[0]["peers"][0].keys())
+        self.assertLessEqual(
+            {"sent_packets", "resent_packets", "delivered_bytes", "queued_bytes"}, seconds[0]["peers"][0].keys()
+        )
 
 
 if __name__ == "__main__":

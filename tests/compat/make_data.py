@@ -46,7 +46,9 @@ def quorate(cluster, *arguments, stdin=b""):
 
 def write_database(cluster):
     """What is in the databases; all later writes are in the logs only."""
-    quorate(cluster, "import", "--format", "jsonl", "-", stdin="\n".join(as_json(*record) for record in records()).encode())
+    quorate(
+        cluster, "import", "--format", "jsonl", "-", stdin="\n".join(as_json(*record) for record in records()).encode()
+    )
     quorate(cluster, "del", "--prefix", "deleted/", "--step", 20)
     quorate(cluster, "incr", "number/up", 41)
     quorate(cluster, "incr", "number/up")
@@ -66,7 +68,18 @@ def write_logs(cluster):
         quorate(cluster, "put", f"late/{i}", f"{i:0{max(1, i * 40)}}")
     quorate(cluster, "cas", "text/0002", "--expect-value", quorate(cluster, "get", "text/0002").rstrip("\n"), "swapped")
     quorate(cluster, "txn", "-", stdin=TRANSACTION)
-    lock = [BIN / "quorate", "--endpoints", cluster.endpoints(), "lock", "held/lock", "--ttl", "1h", "--", "sleep", "60"]
+    lock = [
+        BIN / "quorate",
+        "--endpoints",
+        cluster.endpoints(),
+        "lock",
+        "held/lock",
+        "--ttl",
+        "1h",
+        "--",
+        "sleep",
+        "60",
+    ]
     with subprocess.Popen(lock) as owner:
         wait_until(lambda: cluster.quorate("get", "held/lock")[0] == 0, 10, "nobody holds the lock")
         owner.kill()

@@ -14,15 +14,32 @@ from pathlib import Path
 from cluster import free_ports
 from etcd_launcher import EtcdLauncher
 
-SETUP = ("put gone 1", "put app/a 1", "del gone", "put app/a 2", "compaction --physical 4", "put app/large " + "x" * 9000,
-         "role add root", "role add app", "role grant-permission app readwrite app/ --prefix",
-         "role grant-permission app read single", "user add root:secret", "user add app:word", "user add client --no-password",
-         "user grant-role root root", "user grant-role app app", "user grant-role client root", "auth enable")
+SETUP = (
+    "put gone 1",
+    "put app/a 1",
+    "del gone",
+    "put app/a 2",
+    "compaction --physical 4",
+    "put app/large " + "x" * 9000,
+    "role add root",
+    "role add app",
+    "role grant-permission app readwrite app/ --prefix",
+    "role grant-permission app read single",
+    "user add root:secret",
+    "user add app:word",
+    "user add client --no-password",
+    "user grant-role root root",
+    "user grant-role app app",
+    "user grant-role client root",
+    "auth enable",
+)
 
 
 def fill(url):
     def etcdctl(line):
-        return subprocess.check_output(["etcdctl", "--endpoints", url, "--command-timeout=30s", *line.split()], text=True)
+        return subprocess.check_output(
+            ["etcdctl", "--endpoints", url, "--command-timeout=30s", *line.split()], text=True
+        )
 
     lease = etcdctl("lease grant 600").split()[1]
     for line in (f"put app/leased 1 --lease {lease}", *SETUP):

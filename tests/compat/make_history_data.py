@@ -17,18 +17,28 @@ from kept import HERE, kept_cluster, pack, stable_output
 
 LEASES = ("7", str(2**64 - 1))
 # The database gets the first list. The second one is only in the logs.
-FLUSHED = ["put h/counter 1", "put h/gone a", "put h/old replaced", "incr h/counter", "del h/gone",
-           f"put h/leased a --lease {LEASES[0]}", f"put plain/leased b --lease {LEASES[0]}",
-           f"put h/moved c --lease {LEASES[0]}", "put h/mortal d --ttl 87000h",
-           *(f"put {key} {letter * 2048}" for key, letter in (("h/long", "a"), ("h/long", "b"), ("plain/long", "c")))]
+FLUSHED = [
+    "put h/counter 1",
+    "put h/gone a",
+    "put h/old replaced",
+    "incr h/counter",
+    "del h/gone",
+    f"put h/leased a --lease {LEASES[0]}",
+    f"put plain/leased b --lease {LEASES[0]}",
+    f"put h/moved c --lease {LEASES[0]}",
+    "put h/mortal d --ttl 87000h",
+    *(f"put {key} {letter * 2048}" for key, letter in (("h/long", "a"), ("h/long", "b"), ("plain/long", "c"))),
+]
 LOGGED = ["incr h/counter", "put h/gone again", f"put h/moved e --lease {LEASES[1]}", "append h/leased f"]
 TRANSACTION = b"then\n del --from h/gone --to h/h\n put h/inserted g\n"
 
 
 def write(cluster):
     """Returns the revisions of the writes that are above the floor."""
+
     def revision(command):
         return stable_output(cluster, *command.split())[0]["index"]
+
     for key in ("h/old", "h/untouched", "plain/key"):
         revision(f"put {key} before")
     cluster.enable_history("h/", "unlimited")
@@ -54,7 +64,10 @@ def write_carried(cluster):
     """Leaves a write in the logs that needs its chain's balance. A release that ignored the balance would lose an increment."""
     stable_output(cluster, "put", "large", "-", stdin=b"x" * 1_000_000)
     increment = {"key": "plain/carried", "by": 1}
-    guarded = {"compare": [{"key": "large", "relation": "GREATER", "mod_index": 0}] * 8, "then": [{"increment": increment}]}
+    guarded = {
+        "compare": [{"key": "large", "relation": "GREATER", "mod_index": 0}] * 8,
+        "then": [{"increment": increment}],
+    }
     requests = [*[native_requests.write("increment", increment)] * 20, native_requests.write("transaction", guarded)]
     channel = NativeChannel(cluster.leader().address, None)
     channel.send(requests)
@@ -65,10 +78,18 @@ def write_carried(cluster):
 
 def record(cluster, revisions):
     """A backup keeps only the present."""
-    parts = {"present": ["scan", "lease list", *(f"lease show {lease} --keys" for lease in LEASES)],
-             "past": ["history status", *(f"history show h/{key}" for key in ("counter", "gone", "old", "moved", "long")),
-                      *(f"scan h/ --read as-of:{revision}" for revision in revisions[::3])]}
-    return {part: {command: stable_output(cluster, *command.split()) for command in commands} for part, commands in parts.items()}
+    parts = {
+        "present": ["scan", "lease list", *(f"lease show {lease} --keys" for lease in LEASES)],
+        "past": [
+            "history status",
+            *(f"history show h/{key}" for key in ("counter", "gone", "old", "moved", "long")),
+            *(f"scan h/ --read as-of:{revision}" for revision in revisions[::3]),
+        ],
+    }
+    return {
+        part: {command: stable_output(cluster, *command.split()) for command in commands}
+        for part, commands in parts.items()
+    }
 
 
 def main():

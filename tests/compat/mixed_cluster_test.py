@@ -22,8 +22,11 @@ class MixedCluster(unittest.TestCase):
         old.binary = self.old_binary
         self.enterContext(cluster).wait_ready()
         for leader in (old, cluster[1]):
-            wait_until(lambda: cluster.quorate("leader", "move", leader.id)[0] == 0 and cluster.leader_id() == leader.id, 30,
-                       f"node {leader.id} does not lead")
+            wait_until(
+                lambda: cluster.quorate("leader", "move", leader.id)[0] == 0 and cluster.leader_id() == leader.id,
+                30,
+                f"node {leader.id} does not lead",
+            )
             self.assertEqual(cluster.quorate("--deadline", "10s", "put", "key", "value")[0], 0)
             for command in ("history on --yes", "lease grant 1h"):
                 with self.subTest(leader=leader.id, command=command):

@@ -20,7 +20,11 @@ class OlderFollowers(unittest.TestCase):
         self.cluster = cluster = Cluster(3, ["--election-timeout", "1s"], network=self.network)
         cluster[2].binary = cluster[3].binary = old_binary
         self.enterContext(cluster).wait_ready()
-        wait_until(lambda: cluster.quorate("leader", "move", 1)[0] == 0 and cluster.leader_id() == 1, 30, "node 1 does not lead")
+        wait_until(
+            lambda: cluster.quorate("leader", "move", 1)[0] == 0 and cluster.leader_id() == 1,
+            30,
+            "node 1 does not lead",
+        )
 
     def put(self, deadline, value):
         return self.cluster.quorate("--deadline", deadline, "put", "key", "-", stdin=value, timeout=90)[0] == 0

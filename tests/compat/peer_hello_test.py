@@ -19,7 +19,9 @@ class PeerHello(unittest.TestCase):
 
     def replies(self, hello):
         """Returns the replies up to the verdict."""
-        with socket.create_connection(("127.0.0.1", self.cluster[1].peer_port), 30) as peer, peer.makefile("rb") as stream:
+        with socket.create_connection(("127.0.0.1", self.cluster[1].peer_port), 30) as peer, peer.makefile(
+            "rb"
+        ) as stream:
             peer.sendall(wire.frame(PEER_HELLO, 0, wire.encode((1, wire.VERSION), (6, 1), (15, 1)) + hello))
             replies = []
             while not replies or PENDING in replies[-1]:
@@ -29,7 +31,9 @@ class PeerHello(unittest.TestCase):
     def refusals(self, member, *fields):
         cluster_hash = wire.first(self.replies(b"")[0], CLUSTER_HASH)
         hello = wire.fixed64(2, cluster_hash) + wire.fixed64(4, member) + wire.fixed64(8, 7)
-        return [wire.first(reply, REFUSAL) for reply in self.replies(hello + wire.encode((3, member), (10, 1000), *fields))]
+        return [
+            wire.first(reply, REFUSAL) for reply in self.replies(hello + wire.encode((3, member), (10, 1000), *fields))
+        ]
 
     def test_a_reply_names_the_cluster_and_the_process(self):
         [reply] = self.replies(b"")

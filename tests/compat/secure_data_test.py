@@ -46,10 +46,14 @@ class SecureData(unittest.TestCase):
     def check(self, cluster):
         self.assertGreater(len(self.keys), 1000)
         for node in cluster:
-            found = [{**{name: record.get(name) for name in KEY_FIELDS}, "expires": "ttl_ms" in record}
-                     for record in self.ask(cluster, "--node", node.id, "scan")]
+            found = [
+                {**{name: record.get(name) for name in KEY_FIELDS}, "expires": "ttl_ms" in record}
+                for record in self.ask(cluster, "--node", node.id, "scan")
+            ]
             self.assertEqual(len(found), len(self.keys), f"through node {node.id}")
-            self.assertEqual([pair for pair in zip(found, self.keys) if pair[0] != pair[1]][:3], [], f"through node {node.id}")
+            self.assertEqual(
+                [pair for pair in zip(found, self.keys) if pair[0] != pair[1]][:3], [], f"through node {node.id}"
+            )
         for kind, expected in (("user", self.users), ("role", self.roles)):
             listed = self.ask(cluster, kind, "list")[0][f"{kind}s"]
             recorded = set().union(*expected)  # Later releases may add fields.
@@ -93,14 +97,19 @@ class SecureDataWithHistory(SecureData):
         cluster = self.start(kept_cluster(self.directory))
         self.check(cluster)
         for node in cluster:
-            versions = "".join(self.text(cluster, "--node", node.id, "history", "show", key)
-                               for key in ("shop/cart", "shop/gone"))
+            versions = "".join(
+                self.text(cluster, "--node", node.id, "history", "show", key) for key in ("shop/cart", "shop/gone")
+            )
             self.assertEqual(versions, (HERE / f"{self.name}.past").read_text("utf-8"), f"through node {node.id}")
-            for index, expected in ((self.transaction_index - 1, [self.previous_cart, "a"]),
-                                    (self.transaction_index, ["paid", None])):
+            for index, expected in (
+                (self.transaction_index - 1, [self.previous_cart, "a"]),
+                (self.transaction_index, ["paid", None]),
+            ):
                 records = self.ask(cluster, "--node", node.id, "scan", "shop/", "--read", f"as-of:{index}")
                 values = {record["key"]: record["value"] for record in records}
-                self.assertEqual([values.get("shop/cart"), values.get("shop/gone")], expected, f"node {node.id}, index {index}")
+                self.assertEqual(
+                    [values.get("shop/cart"), values.get("shop/gone")], expected, f"node {node.id}, index {index}"
+                )
         self.check_lease(cluster)
 
     def test_backup(self):

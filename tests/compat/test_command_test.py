@@ -16,7 +16,9 @@ class TestCommand(ProgramTest):
         self.assertLessEqual(set(names.split()), set(fields))
 
     def test_a_replay_of_0_12(self) -> None:
-        verdict = self.verdict(FAILED, PAYS_TWICE, "--replay", "lost-reply:544838736.17", "--setup", "true", "--timeout", "2m")
+        verdict = self.verdict(
+            FAILED, PAYS_TWICE, "--replay", "lost-reply:544838736.17", "--setup", "true", "--timeout", "2m"
+        )
         self.assertEqual(faults_of(verdict["failure"]), ["lost-reply"])
         self.has_fields(verdict, "verdict runs faults failure")
         self.has_fields(verdict["runs"], "passed gave_up without_faults")
@@ -26,7 +28,9 @@ class TestCommand(ProgramTest):
 
     def test_seeds_use_later_faults_only_when_asked(self) -> None:
         self.verdict(INCONCLUSIVE, "quorate scan k", "--seeds", "3..4")
-        self.assertEqual(self.verdict(PASSED, "quorate scan k", "--seeds", "1", "--faults", "slow")["faults"], {"slow": 1})
+        self.assertEqual(
+            self.verdict(PASSED, "quorate scan k", "--seeds", "1", "--faults", "slow")["faults"], {"slow": 1}
+        )
 
     def test_a_replay_of_0_18(self) -> None:
         verdict = self.verdict(FAILED, PAYS_TWICE, "--replay", "lost-reply:1.0@incr:balance")
@@ -40,16 +44,20 @@ class TestCommand(ProgramTest):
         self.has_fields(call["fault"], "effect")
 
     def test_the_names_of_faults(self) -> None:
-        names = ("stale,lost-reply,lost-request,late,pause,delayed-watch,broken-watch,"
-                 "slow,failed-read,outage,broken-twice,compacted,crash,revoked")
+        names = (
+            "stale,lost-reply,lost-request,late,pause,delayed-watch,broken-watch,"
+            "slow,failed-read,outage,broken-twice,compacted,crash,revoked"
+        )
         verdict = self.verdict(INCONCLUSIVE, "true", "--faults", names, "--restartable", "--budget", "1m")
         self.has_fields(verdict["coverage"], "sites tried total left")
 
     def test_the_names_of_shapes(self) -> None:
-        names = ("stale/back,stale/long,stale/unmet,failed-read/error,lost-reply/error,lost-request/error,"
-                 "failed-read/cut,broken-watch/cut,crash/before,worker-crash,worker-crash/before,compacted-read,"
-                 "late/last,late/between,delayed-watch/long,compacted/long,late-expiry,slow/reply,"
-                 "outage/before,slow/long-reply,slow/long,outage/no-leader,pause/long")
+        names = (
+            "stale/back,stale/long,stale/unmet,failed-read/error,lost-reply/error,lost-request/error,"
+            "failed-read/cut,broken-watch/cut,crash/before,worker-crash,worker-crash/before,compacted-read,"
+            "late/last,late/between,delayed-watch/long,compacted/long,late-expiry,slow/reply,"
+            "outage/before,slow/long-reply,slow/long,outage/no-leader,pause/long"
+        )
         self.has_fields(self.verdict(INCONCLUSIVE, "true", "--faults", names, "--restartable"), "shapes omitted_faults")
 
     def test_a_replay_of_0_19(self) -> None:
@@ -60,19 +68,28 @@ class TestCommand(ProgramTest):
     def test_the_choice_of_shapes(self) -> None:
         script = "curl $QUORATE_HTTP/v1/keys/k; true"
         mild, both = {"failed-read"}, {"failed-read", "failed-read/error"}
-        for flags, shapes in (("", both), ("--seeds 2", mild), ("--seeds 2 --shapes all", both), ("--shapes mild", mild)):
+        for flags, shapes in (
+            ("", both),
+            ("--seeds 2", mild),
+            ("--seeds 2 --shapes all", both),
+            ("--shapes mild", mild),
+        ):
             verdict = self.verdict(PASSED, script, "--faults", "failed-read", *flags.split())
             self.assertEqual(set(verdict["shapes"]), shapes, flags)
         self.assertIn({"name": "failed-read/error", "flag": "--shapes all"}, verdict["omitted_faults"])
 
     def test_the_http_endpoints(self) -> None:
-        script = 'set -- ${QUORATE_HTTP_ENDPOINTS//,/ }; [[ $# = 3 && $1 = "$QUORATE_HTTP" ]] && curl -fX PUT $3/v1/keys/k'
+        script = (
+            'set -- ${QUORATE_HTTP_ENDPOINTS//,/ }; [[ $# = 3 && $1 = "$QUORATE_HTTP" ]] && curl -fX PUT $3/v1/keys/k'
+        )
         self.verdict(PASSED, script, "--faults", "slow", "--seeds", "1")
 
     def test_fixed_addresses(self) -> None:
         native, http, etcd = addresses = [f"127.0.0.1:{port}" for port in free_ports(3)]
-        script = (f"quorate --endpoints {native} put k v && curl -f {http}/v1/keys/k &&"
-                  f"""curl -f {etcd}/v3/kv/range -d '{{"key": "bA=="}}' && [[ ! -v ETCDCTL_ENDPOINTS ]]""")
+        script = (
+            f"quorate --endpoints {native} put k v && curl -f {http}/v1/keys/k &&"
+            f"""curl -f {etcd}/v3/kv/range -d '{{"key": "bA=="}}' && [[ ! -v ETCDCTL_ENDPOINTS ]]"""
+        )
         flags = [f"{flag}={address}" for flag, address in zip(ADDRESS_FLAGS, addresses)]
         self.assertEqual(self.passes_with_full_coverage(script, "--faults", "slow", *flags)["coverage"]["sites"], 3)
 

@@ -35,7 +35,9 @@ class Fields(unittest.TestCase):
         return self.connection.write(command, DEADLINE_MS)
 
     def fetch(self, seq, key=b"large", **session):
-        command = wire.transaction_command(then=[wire.operation("increment", self.counter, 1), wire.operation("get", key)])
+        command = wire.transaction_command(
+            then=[wire.operation("increment", self.counter, 1), wire.operation("get", key)]
+        )
         return self.write(wire.in_session(command, self.session, seq, **session))
 
     def report(self, *received):
@@ -53,9 +55,15 @@ class Fields(unittest.TestCase):
         self.assertTrue(all(reply.ok for reply in (self.fetch(1), self.fetch(2), self.fetch(3, b"absent"))))
         self.assertEqual(self.report(2, 3, 4), Code.OK)
         # The first result was not reported, the third is short, and the fourth write is new.
-        self.assertEqual([(reply.code, reply.repeated) for reply in map(self.fetch, (1, 2, 3, 4))],
-                         [(Code.OK, True), (Code.OK if self.held else Code.SESSION_SEQ_GONE, True), (Code.OK, True),
-                          (Code.OK, False)])
+        self.assertEqual(
+            [(reply.code, reply.repeated) for reply in map(self.fetch, (1, 2, 3, 4))],
+            [
+                (Code.OK, True),
+                (Code.OK if self.held else Code.SESSION_SEQ_GONE, True),
+                (Code.OK, True),
+                (Code.OK, False),
+            ],
+        )
         self.assertEqual(self.connection.get(self.counter, deadline_ms=DEADLINE_MS).value, b"4")
 
     def test_a_report_names_at_most_64_results(self):
@@ -72,17 +80,24 @@ class Fields(unittest.TestCase):
         self.assert_admitted_unless_held(self.fetch(FULL.stop, reports_received=True))
 
     def test_result_limit(self):
-        command = wire.transaction_command(then=[wire.operation("increment", self.counter, 1), wire.operation("get", b"large")])
+        command = wire.transaction_command(
+            then=[wire.operation("increment", self.counter, 1), wire.operation("get", b"large")]
+        )
         size = len(b"large") + 900_000 + 128
         short, enough = self.connection.call_many(
-            [(wire.WRITE, wire.encode((1, DEADLINE_MS), (6, limit)), command) for limit in (size - 1, size)])
-        self.assertEqual((short.code, short.have, short.want), (Code.OK, 0, 0) if self.held else (Code.TOO_LARGE, size, size - 1))
+            [(wire.WRITE, wire.encode((1, DEADLINE_MS), (6, limit)), command) for limit in (size - 1, size)]
+        )
+        self.assertEqual(
+            (short.code, short.have, short.want), (Code.OK, 0, 0) if self.held else (Code.TOO_LARGE, size, size - 1)
+        )
         self.assertEqual(enough.code, Code.OK)
         self.assertEqual(self.connection.get(self.counter, deadline_ms=DEADLINE_MS).value, b"2" if self.held else b"1")
 
     def test_listing_with_a_repeated_cursor(self):
         def scan(*fields):
-            return self.connection.call_many([(wire.SCAN, wire.encode((1, wire.encode((1, DEADLINE_MS))), *fields), b"")])[0]
+            return self.connection.call_many(
+                [(wire.SCAN, wire.encode((1, wire.encode((1, DEADLINE_MS))), *fields), b"")]
+            )[0]
 
         def after(page):
             return scan((7, wire.first(page.result, 3)))
@@ -93,14 +108,18 @@ class Fields(unittest.TestCase):
         first = scan(*listing)
         second, repeated = after(first), after(first)
         items = [wire.decode(wire.first(page.result, 1)) for page in (first, second, repeated, after(repeated))]
-        self.assertEqual([(wire.first(item, 1), wire.first(item, 9)) for item in items],
-                         [(b"d/a", 0), (b"d/b/", 1), (b"d/b/", 1), (b"d/c/", 1)])
+        self.assertEqual(
+            [(wire.first(item, 1), wire.first(item, 9)) for item in items],
+            [(b"d/a", 0), (b"d/b/", 1), (b"d/b/", 1), (b"d/c/", 1)],
+        )
         self.assertEqual(after(first).code, Code.CURSOR_EXPIRED)
         self.assertEqual(wire.first(scan(*listing, (10, 1)).result, 5), b"d/b/")  # single_page and resume
 
     def test_basis(self):
         def set_quota(name, quota, condition=b""):
-            return self.write(wire.encode((CHANGE_ACCESS, wire.encode((2, wire.encode((1, name), (6, quota)))) + condition)))
+            return self.write(
+                wire.encode((CHANGE_ACCESS, wire.encode((2, wire.encode((1, name), (6, quota)))) + condition))
+            )
 
         access = self.connection.call_many([(ACCESS, wire.encode((1, DEADLINE_MS)), b"")])[0]
         self.assertEqual((access.code, wire.first(access.result, 8)), (Code.OK, not self.held))  # accepts_basis
@@ -108,8 +127,10 @@ class Fields(unittest.TestCase):
         basis = wire.fixed64(7, access_basis({"users": [{"name": "shop", "requests_per_second": 1}]}))
         self.assertTrue(set_quota(b"other", 1).ok)
         self.assertEqual(set_quota(b"shop", 2, after).code, Code.COMPARE_FAILED)
-        self.assertEqual([set_quota(b"shop", quota, after + basis).code for quota in (2, 3)],
-                         [Code.UNSUPPORTED] * 2 if self.held else [Code.OK, Code.COMPARE_FAILED])
+        self.assertEqual(
+            [set_quota(b"shop", quota, after + basis).code for quota in (2, 3)],
+            [Code.UNSUPPORTED] * 2 if self.held else [Code.OK, Code.COMPARE_FAILED],
+        )
 
 
 class UnderAHold(Fields):

@@ -22,16 +22,22 @@ class BenchmarkPage(unittest.TestCase):
 
     def test_the_readme_gives_the_rate_of_puts_with_history(self):
         rate = rounds.median(saved(page.RESULT)["state"]["history-puts"], "inside", published.RATE.figure)
-        self.assertIn(f"without history, and reach {tables.rounded(rate)} with it", (page.ROOT / page.README).read_text("utf-8"))
+        self.assertIn(
+            f"without history, and reach {tables.rounded(rate)} with it", (page.ROOT / page.README).read_text("utf-8")
+        )
 
     def test_the_page_shows_every_published_row(self):
-        self.assertEqual({workload.path[1] for workload in published.WORKLOADS},
-                         {*bench.ROW_SETS["published"], "count-repeated", "overwrites"})
+        self.assertEqual(
+            {workload.path[1] for workload in published.WORKLOADS},
+            {*bench.ROW_SETS["published"], "count-repeated", "overwrites"},
+        )
 
     def test_every_workload_was_compared_with_a_recent_etcd(self):
         result = page.read_comparison(page.ROOT)
         self.assertIsNone(conditions.etcd_warning(result["setup"]["versions"]["etcd"]))
-        self.assertEqual([workload.path for workload in published.WORKLOADS if "etcd" not in workload.results(result)], [])
+        self.assertEqual(
+            [workload.path for workload in published.WORKLOADS if "etcd" not in workload.results(result)], []
+        )
 
     def test_no_result_is_from_a_quick_trial(self):
         paths = (page.RESULT, page.OVERWRITES_RESULT, page.VOLUME_RESULT)

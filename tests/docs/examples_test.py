@@ -21,16 +21,23 @@ def script_of(page):
         if not skipped and language == "sh":
             commands.append(textwrap.dedent(body))
         elif not skipped:
-            commands += [f"{{ {step.command}\n}} || true" if re.search("(?m)^(quorate|Error): ", step.output) else step.command
-                         for step in steps_of(textwrap.dedent(block).replace("\\\n", ""))]
+            commands += [
+                f"{{ {step.command}\n}} || true" if re.search("(?m)^(quorate|Error): ", step.output) else step.command
+                for step in steps_of(textwrap.dedent(block).replace("\\\n", ""))
+            ]
     return "\n".join(commands)
 
 
 def problems_of(pages):
     """Each page has its own shell, so it cannot depend on the variables of another."""
-    outputs, statuses = run_steps([START, *(Step(f"bash -exc {shlex.quote(script_of(text))}", "") for text in pages.values())])
-    return {name: output[-1500:] for name, output, status in zip(["the cluster", *pages], outputs, [*statuses, "timeout"])
-            if status != "0"}
+    outputs, statuses = run_steps(
+        [START, *(Step(f"bash -exc {shlex.quote(script_of(text))}", "") for text in pages.values())]
+    )
+    return {
+        name: output[-1500:]
+        for name, output, status in zip(["the cluster", *pages], outputs, [*statuses, "timeout"])
+        if status != "0"
+    }
 
 
 class Examples(unittest.TestCase):
@@ -44,7 +51,9 @@ class Examples(unittest.TestCase):
         self.assertFalse(problems, "\n".join(problems.values()))
 
     def test_in_reverse_order_only_a_wrong_page_fails(self):
-        problems = problems_of(dict(reversed(self.pages.items())) | {"wrong": "```sh\nquorate get no-such-key\ntrue\n```"})
+        problems = problems_of(
+            dict(reversed(self.pages.items())) | {"wrong": "```sh\nquorate get no-such-key\ntrue\n```"}
+        )
         self.assertEqual(list(problems), ["wrong"], "\n".join(problems.values()))
 
 

@@ -49,7 +49,9 @@ class GettingStarted(unittest.TestCase):
     def test_the_commands_work_as_printed(self) -> None:
         steps = steps_of(self.page)
         self.assertGreater(len(steps), 15)
-        self.assertEqual(len(steps), len(re.findall(r"^\$ ", self.page, re.MULTILINE)), "a command is outside a console block")
+        self.assertEqual(
+            len(steps), len(re.findall(r"^\$ ", self.page, re.MULTILINE)), "a command is outside a console block"
+        )
         if problems := problems_of(steps):
             self.fail("\n\n".join(problems))
 

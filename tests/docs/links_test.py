@@ -7,7 +7,21 @@ import unittest
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
-SOURCE_SUFFIXES = (".cc", ".h", ".proto", ".py", ".js", ".html", ".json", ".yml", ".yaml", ".txt", ".conf", ".service", ".sh")
+SOURCE_SUFFIXES = (
+    ".cc",
+    ".h",
+    ".proto",
+    ".py",
+    ".js",
+    ".html",
+    ".json",
+    ".yml",
+    ".yaml",
+    ".txt",
+    ".conf",
+    ".service",
+    ".sh",
+)
 
 
 def project_files(root):
@@ -46,7 +60,9 @@ def broken_links(root):
         if file.suffix == ".md":
             targets += [target for target in links(file) if not resolves(target, file.parent, file)]
         elif file.suffix in SOURCE_SUFFIXES or file.name == "run":
-            mentioned = re.findall(r"(?<![\w/])(?:docs|jepsen|tests)/[\w/-]+\.md(?:#[\w-]+)?", file.read_text("utf-8", "replace"))
+            mentioned = re.findall(
+                r"(?<![\w/])(?:docs|jepsen|tests)/[\w/-]+\.md(?:#[\w-]+)?", file.read_text("utf-8", "replace")
+            )
             targets += [target for target in mentioned if not resolves(target, root)]
         broken += [f"{file.relative_to(root)}: {target}" for target in targets]
     return broken
@@ -68,18 +84,25 @@ class Manual(unittest.TestCase):
 
     def test_only_the_upgrade_page_names_older_releases(self):
         current = current_release()
-        named = {page.name for page in ROOT.glob("docs/**/*.md")
-                 if set(re.findall(r"(?<![\d.])0\.[1-9]\d*\.0\b|eature versions? \d", page.read_text("utf-8"))) - {current}}
+        named = {
+            page.name
+            for page in ROOT.glob("docs/**/*.md")
+            if set(re.findall(r"(?<![\d.])0\.[1-9]\d*\.0\b|eature versions? \d", page.read_text("utf-8"))) - {current}
+        }
         self.assertEqual(named - {"benchmarks.md"}, {"upgrades.md"})
 
     def test_injected_broken_links_are_found(self):
         with tempfile.TemporaryDirectory() as directory:
             root = Path(directory)
             (root / "docs").mkdir()
-            (root / "docs/a.md").write_text("# The `--x` flag\n[1](#the---x-flag) [2](#other) [3](b.md) ![4](c.png) [5](ftp:x)")
+            (root / "docs/a.md").write_text(
+                "# The `--x` flag\n[1](#the---x-flag) [2](#other) [3](b.md) ![4](c.png) [5](ftp:x)"
+            )
             (root / "alerts.yml").write_text("runbook: docs/a.md#the---x-flag\nrunbook: docs/a.md#gone\n")
-            self.assertEqual(broken_links(root),
-                             ["alerts.yml: docs/a.md#gone", "docs/a.md: #other", "docs/a.md: b.md", "docs/a.md: c.png"])
+            self.assertEqual(
+                broken_links(root),
+                ["alerts.yml: docs/a.md#gone", "docs/a.md: #other", "docs/a.md: b.md", "docs/a.md: c.png"],
+            )
 
 
 if __name__ == "__main__":

@@ -24,8 +24,11 @@ BIN = Path(os.environ.get("QUORATE_BIN", ROOT / "build" / "release" / "bin")).re
 
 UNSHARE = ["unshare", *(["--map-root-user"] if os.geteuid() else []), "--net", "--pid", "--mount-proc", "--kill-child"]
 # Like `ip link set lo up`, because conda-forge has no iproute2. 0x8914 is SIOCSIFFLAGS, and 1 is IFF_UP.
-LOOPBACK_UP = [sys.executable, "-c",
-               "import fcntl, socket, struct; fcntl.ioctl(socket.socket(), 0x8914, struct.pack('16sH22x', b'lo', 1))"]
+LOOPBACK_UP = [
+    sys.executable,
+    "-c",
+    "import fcntl, socket, struct; fcntl.ioctl(socket.socket(), 0x8914, struct.pack('16sH22x', b'lo', 1))",
+]
 # Without the caller's QUORATE_* and proxy settings.
 ENVIRONMENT = {"PATH": os.environ.get("PATH", os.defpath), "NO_COLOR": "1"}
 TIMEOUT_SECONDS = 120
@@ -84,8 +87,14 @@ def read_until_closed(terminal: int) -> str:
 def run_on_terminal(script: str, directory: Path) -> str:
     """The CLI prints freshness certificates only on a terminal, and the page shows them."""
     ours, theirs = pty.openpty()
-    with subprocess.Popen([*UNSHARE, "bash", "-c", script], cwd=directory, env=ENVIRONMENT,
-                          stdin=subprocess.DEVNULL, stdout=theirs, stderr=theirs) as shell:
+    with subprocess.Popen(
+        [*UNSHARE, "bash", "-c", script],
+        cwd=directory,
+        env=ENVIRONMENT,
+        stdin=subprocess.DEVNULL,
+        stdout=theirs,
+        stderr=theirs,
+    ) as shell:
         os.close(theirs)
         try:
             return read_until_closed(ours)

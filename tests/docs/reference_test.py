@@ -30,7 +30,9 @@ class GeneratedPages(unittest.TestCase):
         with tempfile.TemporaryDirectory() as temporary:
             directory = shutil.copytree(pages.DIRECTORY, Path(temporary) / "reference")
             (directory / "cli.md").unlink()
-            (directory / "limits.md").write_text((directory / "limits.md").read_text("utf-8").replace("4 KiB", "8 KiB"), "utf-8")
+            (directory / "limits.md").write_text(
+                (directory / "limits.md").read_text("utf-8").replace("4 KiB", "8 KiB"), "utf-8"
+            )
             self.assertEqual([path.name for path in pages.outdated_pages(PROGRAMS, directory)], ["cli.md", "limits.md"])
 
     def test_an_error_code_without_a_description_is_reported(self):
@@ -41,7 +43,9 @@ class GeneratedPages(unittest.TestCase):
     def test_every_flag_has_exactly_one_row(self):
         for command in [help_pages.read_help(PROGRAMS, "quorated"), *help_pages.all_commands(PROGRAMS, "quorate")]:
             with self.subTest(command.name):
-                text = subprocess.check_output([PROGRAMS / command.command[0], *command.command[1:], "--help"], text=True)
+                text = subprocess.check_output(
+                    [PROGRAMS / command.command[0], *command.command[1:], "--help"], text=True
+                )
                 flags = re.findall(r"(?m)^ {2,4}(-[\w,-]+)", text.partition("Examples:")[0])
                 self.assertIn("-h,--help", flags)
                 self.assertEqual([",".join(entry.names) for entry in command.sections["Options"]], flags)
@@ -63,13 +67,16 @@ class GeneratedPages(unittest.TestCase):
 
 class HelpTexts(unittest.TestCase):
     def test_every_command_has_its_own_example(self):
-        commands = [*help_pages.all_commands(PROGRAMS, "quorate"), *help_pages.all_commands(PROGRAMS, "quorate-inspect"),
-                    *help_pages.all_commands(PROGRAMS, "quorate-convert")]
+        commands = [
+            *help_pages.all_commands(PROGRAMS, "quorate"),
+            *help_pages.all_commands(PROGRAMS, "quorate-inspect"),
+            *help_pages.all_commands(PROGRAMS, "quorate-convert"),
+        ]
         self.assertGreater(len(commands), 40)
         self.assertEqual([command.name for command in commands if not has_own_example(command)], [])
 
     def test_each_import_format_has_its_own_line(self):
-        table, = help_pages.option_table(help_pages.read_help(PROGRAMS, "quorate", "import"))
+        (table,) = help_pages.option_table(help_pages.read_help(PROGRAMS, "quorate", "import"))
         for name in ("etcd", "csv", "properties"):
             self.assertIn(f".<br>{name}: ", table)
 

@@ -16,7 +16,9 @@ class HistoryPrefix(EtcdTest):
 
     def test_the_port_follows_the_prefix(self):
         client, http = self.grpc(), self.gateway()
-        self.assertIn("`quorate history on`", self.grpc_error(FAILED_PRECONDITION, client.call, "Range", key="a").message)
+        self.assertIn(
+            "`quorate history on`", self.grpc_error(FAILED_PRECONDITION, client.call, "Range", key="a").message
+        )
         self.assertEqual(http.request("/health", method="GET")[0], 503)
         self.assertTrue(client.call("MemberList").members)
 
@@ -49,7 +51,9 @@ class TwoNodes(EtcdTest):
 
     def test_probes_and_unserved_methods(self):
         status, _, body = self.gateway().request("/version", method="GET")
-        self.assertEqual((status, json.loads(body)), (200, {"etcdserver": "3.6.14", "etcdcluster": "3.6.0", "storage": "3.6.0"}))
+        self.assertEqual(
+            (status, json.loads(body)), (200, {"etcdserver": "3.6.14", "etcdcluster": "3.6.0", "storage": "3.6.0"})
+        )
         status, _, body = self.gateway().request("/v3/cluster/member/add", {})
         self.assertEqual((status, json.loads(body)["code"]), (501, UNIMPLEMENTED))
         self.assertIn("quorate member add", json.loads(body)["message"])
@@ -70,9 +74,12 @@ class TwoNodes(EtcdTest):
                 client.call("Range", {"hasleader": "true"}, key="kept", serializable=True)
             except GrpcError as error:
                 return (error.code, error.message) == (UNAVAILABLE, "etcdserver: no leader")
+
         wait_until(needs_a_leader, 30, self.cluster.logs)
         self.assertEqual(client.call("Range", key="kept", serializable=True).kvs[0].value, b"1")
-        self.assertEqual(http.request("/health", method="GET")[::2], (503, b'{"health":"false","reason":"RAFT NO LEADER"}'))
+        self.assertEqual(
+            http.request("/health", method="GET")[::2], (503, b'{"health":"false","reason":"RAFT NO LEADER"}')
+        )
         self.assertEqual(http.request("/health?serializable=true", method="GET")[0], 200)
 
 

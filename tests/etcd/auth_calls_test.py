@@ -32,10 +32,14 @@ class AuthCalls(EtcdTest):
         self.admin("AuthEnable")
 
     def fails(self, expected, function, *arguments, **fields):
-        self.assertEqual(self.grpc_error(expected[0], function, *arguments, **fields).message, f"etcdserver: {expected[1]}")
+        self.assertEqual(
+            self.grpc_error(expected[0], function, *arguments, **fields).message, f"etcdserver: {expected[1]}"
+        )
 
     def log_in(self, name, password="secret"):
-        return self.grpc(self.cluster[2], metadata={"token": self.admin("Authenticate", name=name, password=password).token})
+        return self.grpc(
+            self.cluster[2], metadata={"token": self.admin("Authenticate", name=name, password=password).token}
+        )
 
     def add_user(self, name, *permissions):
         self.admin("UserAdd", name=name, hashedPassword=b64(HASH_OF_SECRET))
@@ -69,7 +73,9 @@ class AuthCalls(EtcdTest):
         self.fails(DENIED, user.call, "Range", key="a", range_end="d\0")
         role = self.native("role", name)
         self.assertEqual([grant["prefix"] for grant in role["grants"]], ["etcd/a"])
-        self.assertEqual(role["ranges"][2], {"first": "etcd/x", "last": "etcd0", "read": False, "write": True, "watch": False})
+        self.assertEqual(
+            role["ranges"][2], {"first": "etcd/x", "last": "etcd0", "read": False, "write": True, "watch": False}
+        )
         self.admin("RoleRevokePermission", role=name, key="k")
         self.fails(DENIED, user.call, "Range", key="k")
         self.fails((9, "permission is not granted to the role"), self.admin, "RoleRevokePermission", role=name, key="k")
@@ -78,9 +84,15 @@ class AuthCalls(EtcdTest):
         user = self.add_user("self", ("READ", "s", "")).call
         self.assertEqual(user("UserGet", name="self").roles, ["self"])
         self.assertEqual(user("RoleGet", role="self").perm[0].key, b"s")
-        for method, fields in {"UserGet": {"name": "root"}, "RoleGet": {"role": "none"}, "UserList": {}, "RoleList": {},
-                               "AuthDisable": {}, "UserGrantRole": {"user": "self", "role": "root"},
-                               "UserChangePassword": {"name": "self", "password": "new"}}.items():
+        for method, fields in {
+            "UserGet": {"name": "root"},
+            "RoleGet": {"role": "none"},
+            "UserList": {},
+            "RoleList": {},
+            "AuthDisable": {},
+            "UserGrantRole": {"user": "self", "role": "root"},
+            "UserChangePassword": {"name": "self", "password": "new"},
+        }.items():
             self.fails(DENIED, user, method, **fields)
 
     def test_root(self):
@@ -113,23 +125,38 @@ class AuthCalls(EtcdTest):
         self.admin("UserGrantRole", user="client", role="many")
         clients = [self.grpc(node) for node in self.cluster]
         wanted = [(b"%02d/" % number, b"%02d0" % number) for number in range(70)]
-        for call in [clients[number % 2].start("RoleGrantPermission", name="many", perm={"key": key, "range_end": end})
-                     for number, (key, end) in enumerate(wanted)]:
+        for call in [
+            clients[number % 2].start("RoleGrantPermission", name="many", perm={"key": key, "range_end": end})
+            for number, (key, end) in enumerate(wanted)
+        ]:
             call.result()
         self.assertEqual([(one.key, one.range_end) for one in self.admin("RoleGet", role="many").perm], wanted)
 
     def test_what_has_no_exact_form_is_rejected(self):
-        for fields in ({"name": "*"}, {"name": "?"}, {"name": "a\nb"}, {"name": "n" * 65}, {"password": "p" * 73},
-                       {"password": "a\0b"}, {"hashedPassword": b64(HASH_OF_SECRET.replace("$04$", "$31$"))}):
+        for fields in (
+            {"name": "*"},
+            {"name": "?"},
+            {"name": "a\nb"},
+            {"name": "n" * 65},
+            {"password": "p" * 73},
+            {"password": "a\0b"},
+            {"hashedPassword": b64(HASH_OF_SECRET.replace("$04$", "$31$"))},
+        ):
             self.grpc_error(3, self.admin, "UserAdd", **{"name": "new", **fields})
         self.cluster.administer("role", "set", "wide", "--grant", "read:")
         self.grpc_error(3, self.admin, "RoleRevokePermission", role="wide", key="\0", range_end="\0")
         self.grpc_error(3, self.admin, "RoleGrantPermission", name="wide", perm={"key": "k" * 4096})
-        self.fails(INVALID_MANAGEMENT, self.admin, "RoleGrantPermission", name="wide", perm={"key": "b", "range_end": "a"})
+        self.fails(
+            INVALID_MANAGEMENT, self.admin, "RoleGrantPermission", name="wide", perm={"key": "b", "range_end": "a"}
+        )
 
     def test_json(self):
         permission = {"permType": "WRITE", "key": b64("j")}
-        for path, body in (("add", {"name": "json"}), ("grant", {"name": "json", "perm": permission}), ("get", {"role": "json"})):
+        for path, body in (
+            ("add", {"name": "json"}),
+            ("grant", {"name": "json", "perm": permission}),
+            ("get", {"role": "json"}),
+        ):
             reply = self.gateway().call(f"auth/role/{path}", **body)
         self.assertEqual(reply["perm"], [permission])
 

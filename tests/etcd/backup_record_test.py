@@ -42,7 +42,9 @@ class Lifecycle(RecordTest):
             self.assertEqual(node.status()["backup"]["max_age_seconds"], 3600)
 
     def test_from_the_first_backup_to_a_restore(self):
-        self.assertEqual(self.record(), dict(time=None, age_seconds=None, index=None, max_age_seconds=None, overdue=False))
+        self.assertEqual(
+            self.record(), dict(time=None, age_seconds=None, index=None, max_age_seconds=None, overdue=False)
+        )
         self.check_that_the_first_backup_is_overdue()
         self.expect(OK, "freeze", "on")
         self.expect(OK, "expect-backups", "1h")
@@ -64,7 +66,9 @@ class Lifecycle(RecordTest):
         self.expect(OK, "expect-backups", "1s")
         wait_until(lambda: self.record()["overdue"], 10, "no backup is overdue")
         self.expect(OK, "expect-backups", "1s")  # This does not restart the interval.
-        self.assertEqual([self.metric(name) for name in ("overdue", "max_age_seconds", "last_timestamp_seconds")], [1, 1, 0])
+        self.assertEqual(
+            [self.metric(name) for name in ("overdue", "max_age_seconds", "last_timestamp_seconds")], [1, 1, 0]
+        )
         self.assertIn(b"last backup: none recorded, expected every 1s, OVERDUE", self.expect(OK, "status"))
         self.assertIn(b"BACKUP OVERDUE", self.quorate("doctor")[1])
         self.expect(OK, "expect-backups", "off")
@@ -75,8 +79,9 @@ class Lifecycle(RecordTest):
             self.expect(OK, "put", "filler", "-", stdin=os.urandom(100_000))
             self.expect(OK, "snapshot")
             return self.cluster.leader().says("log_first_index") > index + 2
+
         wait_until(log_is_compacted, 30, self.cluster.logs)
-        spare, = self.cluster.spares
+        (spare,) = self.cluster.spares
         spare.start()
         self.expect(OK, "member", "add", f"{spare.id}={spare.host}:{spare.peer_port}", "--learner")
         self.wait_for_record([spare], index)
@@ -103,7 +108,9 @@ class StaleNode(RecordTest):
         killed, survivor = time.time(), self.cluster[3 - leader.id]
         time.sleep(0.5)
         with wire.Connection(survivor.address, timeout=20) as connection:
-            reply, = connection.call_many([(wire.SNAPSHOT, SCHEMA.encode("RequestHeader", {"behind_is_fine": True}), b"")])
+            (reply,) = connection.call_many(
+                [(wire.SNAPSHOT, SCHEMA.encode("RequestHeader", {"behind_is_fine": True}), b"")]
+            )
         self.assertTrue(killed - 60 < SCHEMA.decode("SnapshotTaken", reply.value).current_at_us / 1e6 < killed)
 
 
@@ -138,7 +145,16 @@ class Permission(RecordTest):
         self.assertGreater(self.record()["index"], revision)
 
     def test_it_allows_nothing_else(self):
-        for words in ("get k", "put k v", "scan", "freeze on", "expect-backups off", "access off", "verify", "lease grant 1m"):
+        for words in (
+            "get k",
+            "put k v",
+            "scan",
+            "freeze on",
+            "expect-backups off",
+            "access off",
+            "verify",
+            "lease grant 1m",
+        ):
             self.assertIn("permission", self.error_of(REFUSED, *words.split(), env=self.job))
         for method in ("Hash", "HashKV", "Defragment", "UserList"):
             self.grpc_error(PERMISSION_DENIED, self.grpc(user="job").call, method)
@@ -165,12 +181,15 @@ class Permission(RecordTest):
     def test_snapshots_and_chunks_are_limited(self):
         job, take = self.connect("job"), [(wire.SNAPSHOT, b"", b"")]
         wait_until(lambda: job.call_many(take)[0].code == wire.Code.OVERLOADED, 30, "snapshots are not paced")
-        reply, = self.connect("operator").call_many(take)
+        (reply,) = self.connect("operator").call_many(take)
         self.assertTrue(reply.ok, reply)
-        chunk = SCHEMA.encode("SnapshotRead", {"snapshot": SCHEMA.decode("SnapshotTaken", reply.value).id, "file": 0, "bytes": 1})
+        chunk = SCHEMA.encode(
+            "SnapshotRead", {"snapshot": SCHEMA.decode("SnapshotTaken", reply.value).id, "file": 0, "bytes": 1}
+        )
 
         def codes(count):
             return {one.code for one in job.call_many([(SNAPSHOT_READ, chunk, b"")] * count)}
+
         wait_until(lambda: wire.Code.OVERLOADED in codes(1000), 30, "chunks are not limited")
         self.assertEqual(codes(48), {wire.Code.OK})
         self.assertTrue(self.back_up(env=self.job)["recorded"])

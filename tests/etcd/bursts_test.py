@@ -26,7 +26,11 @@ class Bursts(EtcdTest):
         return str(lag_ms).encode()
 
     def test_ranges_see_the_latest_write(self):
-        for lag_ms, keys in (150, {}), (151, {"range_end": "l"}), (900, {}):  # The last lag exceeds the wait for a confirmation.
+        for lag_ms, keys in (
+            (150, {}),
+            (151, {"range_end": "l"}),
+            (900, {}),
+        ):  # The last lag exceeds the wait for a confirmation.
             client = self.grpc(self.follower)
             value = self.write_with_lag("k", lag_ms)
             calls = [client.start("Range", key="k", **keys) for _ in range(CALLS)]
@@ -35,7 +39,9 @@ class Bursts(EtcdTest):
     def test_http_reads_keep_a_strong_certificate(self):
         for lag_ms, path in (150, "/v1/keys/http"), (151, "/v1/keys?prefix=http"):
             value = self.write_with_lag("http", lag_ms)
-            peers = [http.client.HTTPConnection(self.follower.host, self.follower.http_port, timeout=30) for _ in range(100)]
+            peers = [
+                http.client.HTTPConnection(self.follower.host, self.follower.http_port, timeout=30) for _ in range(100)
+            ]
             self.leader.pause()  # so that the reads fill their lane
             try:
                 for peer in peers:
@@ -51,8 +57,11 @@ class Bursts(EtcdTest):
         client = self.grpc(self.follower)
         client.call("Put", key="taken")
         value = self.write_with_lag("taken", 500)
-        update = {"compare": [{"key": "taken", "target": "MOD", "mod_revision": 0}],
-                  "success": [{"request_put": {"key": "taken"}}], "failure": [{"request_range": {"key": "taken"}}]}
+        update = {
+            "compare": [{"key": "taken", "target": "MOD", "mod_revision": 0}],
+            "success": [{"request_put": {"key": "taken"}}],
+            "failure": [{"request_range": {"key": "taken"}}],
+        }
         calls = [client.start("Txn", **update) for _ in range(CALLS)]
         self.assertEqual({call.result().responses[0].response_range.kvs[0].value for call in calls}, {value})
 

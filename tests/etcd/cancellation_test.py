@@ -16,14 +16,18 @@ class WithoutLeader(EtcdTest):
     def send(self, port, method, path, body):
         peer = socket.create_connection((self.cluster[1].host, port), timeout=30)
         self.addCleanup(peer.close)
-        peer.sendall(f"{method} {path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode())
+        peer.sendall(
+            f"{method} {path} HTTP/1.1\r\nHost: localhost\r\nContent-Length: {len(body)}\r\n\r\n{body}".encode()
+        )
         return peer
 
     def http_puts(self, key):
         """Starts a put on the etcd port and one on the HTTP port."""
         node = self.cluster[1]
-        return [self.send(node.etcd_port, "POST", "/v3/kv/put", json.dumps({"key": b64(f"{key}/json")})),
-                self.send(node.http_port, "PUT", f"/v1/keys/{key}/http?deadline=30s", "v")]
+        return [
+            self.send(node.etcd_port, "POST", "/v3/kv/put", json.dumps({"key": b64(f"{key}/json")})),
+            self.send(node.http_port, "PUT", f"/v1/keys/{key}/http?deadline=30s", "v"),
+        ]
 
     def test_only_the_writes_of_waiting_clients_are_executed(self):
         client = self.grpc()
@@ -33,13 +37,15 @@ class WithoutLeader(EtcdTest):
         self.cluster[2].kill()
         wait_until(lambda: not client.call("Status").leader, 30, self.cluster.logs)
 
-        calls = [client.start("Put", key="left/put"),
-                 client.start("Txn", success=[{"request_put": {"key": "left/txn"}}]),
-                 client.start("DeleteRange", key="kept"),
-                 client.start("LeaseRevoke", ID=lease),
-                 client.start("LeaseGrant", ID=77, TTL=600),
-                 client.start("Lock", name="left/lock", lease=lease),
-                 client.start("Compact", revision=kept + 1)]
+        calls = [
+            client.start("Put", key="left/put"),
+            client.start("Txn", success=[{"request_put": {"key": "left/txn"}}]),
+            client.start("DeleteRange", key="kept"),
+            client.start("LeaseRevoke", ID=lease),
+            client.start("LeaseGrant", ID=77, TTL=600),
+            client.start("Lock", name="left/lock", lease=lease),
+            client.start("Compact", revision=kept + 1),
+        ]
         leaving, half_closed = self.http_puts("left"), self.http_puts("stayed")
         time.sleep(0.2)  # The calls reach their retries.
         for call in calls:
@@ -80,6 +86,7 @@ class WithLostReply(EtcdTest):
 
         def keys():
             return observer.call("Range", key="door/", range_end="door0").count
+
         network.blackhole(leader.id, follower.id)
         call = client.start("Lock", name="door", lease=lease)
         wait_until(lambda: keys() == 2, 30, "the key of the waiter")

@@ -45,9 +45,27 @@ class Certificates(unittest.TestCase):
         if age and not shutil.which("faketime"):
             self.skipTest("SKIPPED: needs faketime")
         days += age
-        command = ["openssl", "req", "-config", "/dev/null", "-x509", "-utf8", "-nodes", "-newkey", *key, "-days", str(days),
-                   "-keyout", f"{name}.key", "-out", f"{name}.crt", "-subj", subject or f"/CN={name}",
-                   "-addext", f"basicConstraints=critical,CA:{str(is_ca).upper()}"]
+        command = [
+            "openssl",
+            "req",
+            "-config",
+            "/dev/null",
+            "-x509",
+            "-utf8",
+            "-nodes",
+            "-newkey",
+            *key,
+            "-days",
+            str(days),
+            "-keyout",
+            f"{name}.key",
+            "-out",
+            f"{name}.crt",
+            "-subj",
+            subject or f"/CN={name}",
+            "-addext",
+            f"basicConstraints=critical,CA:{str(is_ca).upper()}",
+        ]
         command += ["-addext", "keyUsage=critical,digitalSignature,keyCertSign"] if is_ca else []  # as kubeadm's CA has
         command += ["-CA", f"{ca}.crt", "-CAkey", f"{ca}.key"] if ca else []
         command += ["-addext", f"subjectAltName={names}"] if names else []
@@ -83,8 +101,9 @@ class Certificates(unittest.TestCase):
         return "ok"
 
     def request(self, holder, path="/v3/cluster/member/list", port=None, ca="ca", **headers):
-        connection = http.client.HTTPSConnection(self.node.host, port or self.node.etcd_port, timeout=30,
-                                                 context=self.context(holder, "http/1.1", ca))
+        connection = http.client.HTTPSConnection(
+            self.node.host, port or self.node.etcd_port, timeout=30, context=self.context(holder, "http/1.1", ca)
+        )
         self.addCleanup(connection.close)
         connection.request(*(("POST", path, "{}") if path.startswith("/v3") else ("GET", path)), headers=headers)
         return connection.getresponse()
@@ -97,6 +116,7 @@ class Certificates(unittest.TestCase):
         def findings():
             lines = map(json.loads, self.cluster.quorate("--json", "doctor")[1].splitlines())
             return [line["what"] for line in lines if line["finding"] == "CLIENT CERT"]
+
         self.start("--etcd-tls-authority", self.certs / "ca.crt")
         old = self.grpc(self.issue("old", "/CN=apiserver", days=5, age=100))
         old.call("Put", key="a")
@@ -118,8 +138,10 @@ class Certificates(unittest.TestCase):
         members = json.load(self.request(client, Host="etcd.example"))["members"]
         self.assertEqual(members[0]["clientURLs"], [f"https://{self.node.etcd_endpoint}"])
         self.assertEqual(self.request(client, Host="other.example").status, 403)
-        self.assertEqual(json.load(self.request(None, "/version")),
-                         {"etcdserver": "3.6.7", "etcdcluster": "3.6.0", "storage": "3.6.0"})
+        self.assertEqual(
+            json.load(self.request(None, "/version")),
+            {"etcdserver": "3.6.7", "etcdcluster": "3.6.0", "storage": "3.6.0"},
+        )
         self.assertEqual(self.request(None, "/readyz/serializable_read").status, 200)
         self.assertEqual(self.grpc(client).call("Status").version, "3.6.7")
 
@@ -160,9 +182,17 @@ class Certificates(unittest.TestCase):
 
     def sign_again(self, name, days):
         """With 0 days, the certificate has expired afterwards."""
+
         def openssl(words, stdin=b""):
-            return subprocess.run(["openssl", "x509", "-copy_extensions", "copy", *words.split()], input=stdin, cwd=self.certs,
-                                  check=True, capture_output=True, timeout=60).stdout
+            return subprocess.run(
+                ["openssl", "x509", "-copy_extensions", "copy", *words.split()],
+                input=stdin,
+                cwd=self.certs,
+                check=True,
+                capture_output=True,
+                timeout=60,
+            ).stdout
+
         (self.certs / "extensions").write_text("authorityKeyIdentifier=none\n")
         request = openssl(f"-x509toreq -in {name}.crt -key {name}.key")
         signed = openssl(f"-req -CA ca.crt -CAkey ca.key -days {days} -extfile extensions", request)
@@ -173,6 +203,7 @@ class Certificates(unittest.TestCase):
         def reported():
             self.assertFalse(self.is_accepted("server-only"))
             return [line for line in self.cluster.quorate("doctor")[1].decode().splitlines() if "TLS" in line]
+
         self.start("--etcd-tls-authority", self.certs / "ca.crt")
         self.issue("server-only", extensions=["extendedKeyUsage=serverAuth"])
         self.assertRegex(wait_until(reported, 60, self.cluster.logs)[0], "etcd port: .*extendedKeyUsage")
@@ -181,9 +212,15 @@ class Certificates(unittest.TestCase):
         self.cluster.secure()
         self.start("--etcd-tls-authority", self.certs / "authority.crt")  # the cluster's own CA
         anonymous, denied = "etcdserver: user name is empty", "etcdserver: permission denied"
-        cases = (("/CN=client", None, "ok"), ("/CN=*", None, anonymous), ("/O=none", None, anonymous),
-                 ("/CN=client/CN=Zoë b:c@d", None, denied), ("/CN=x", "URI:quorate://test/client/client", denied),
-                 ("/CN=x", "URI:quorate://test/member/1", denied), ("/O=none", "URI:quorate://test/member/1", anonymous))
+        cases = (
+            ("/CN=client", None, "ok"),
+            ("/CN=*", None, anonymous),
+            ("/O=none", None, anonymous),
+            ("/CN=client/CN=Zoë b:c@d", None, denied),
+            ("/CN=x", "URI:quorate://test/client/client", denied),
+            ("/CN=x", "URI:quorate://test/member/1", denied),
+            ("/O=none", "URI:quorate://test/member/1", anonymous),
+        )
         holders = [self.issue(f"holder{number}", case[0], "authority", case[1]) for number, case in enumerate(cases)]
         self.assertEqual([self.put(holder) for holder in holders], ["ok"] * len(cases))
         self.cluster.restrict()
@@ -227,19 +264,34 @@ class Certificates(unittest.TestCase):
         self.node.flags, self.node.tls = flags, None
         self.node.start()
         wait_until(lambda: "nobody can authenticate" in self.node.log_text(), 30, self.cluster.logs)
-        wait_until(lambda: "serving the etcd API" in self.node.log_text().rpartition("nobody can")[2], 30, self.cluster.logs)
+        wait_until(
+            lambda: "serving the etcd API" in self.node.log_text().rpartition("nobody can")[2], 30, self.cluster.logs
+        )
         wait_until(lambda: self.node.status()["leader"], 30, self.cluster.logs)
         status, reason = self.node.http("/readyz", timeout=30)
         self.assertEqual((status, "--tls-certificate" in reason), (503, True))
-        self.assertEqual([self.request(None, path).status for path in ("/health", "/readyz", "/livez")], [503, 503, 200])
-        self.assertRaisesRegex(GrpcError, "quorate certs create", self.grpc().call, "Authenticate", name="a", password="b")
+        self.assertEqual(
+            [self.request(None, path).status for path in ("/health", "/readyz", "/livez")], [503, 503, 200]
+        )
+        self.assertRaisesRegex(
+            GrpcError, "quorate certs create", self.grpc().call, "Authenticate", name="a", password="b"
+        )
         self.assertIn("--tls-certificate", self.put(None))  # etcdctl would take a denial for health
 
     def test_reload_and_expiry(self):
         self.cluster.secure()
-        self.start("--etcd-tls-authority", self.certs / "ca.crt", "--tls-clients", "any", "--advertise-etcd-addr", "a.example:1")
+        self.start(
+            "--etcd-tls-authority",
+            self.certs / "ca.crt",
+            "--tls-clients",
+            "any",
+            "--advertise-etcd-addr",
+            "a.example:1",
+        )
         self.node.wait_logged("not for a.example")
-        wait_until(lambda: (self.days_left("certificate"), self.days_left("authority")) == (200, 300), 30, self.cluster.logs)
+        wait_until(
+            lambda: (self.days_left("certificate"), self.days_left("authority")) == (200, 300), 30, self.cluster.logs
+        )
         (self.certs / "server.key").write_text("damaged")
         self.node.signal(signal.SIGHUP)
         wait_until(lambda: "certificate reload failed" in self.node.log_text(), 30, self.cluster.logs)
@@ -252,7 +304,9 @@ class Certificates(unittest.TestCase):
 
     def test_exposure_is_judged_for_each_port(self):
         def refusal(*flags):
-            return subprocess.run(self.node.command("--bootstrap", *flags), capture_output=True, text=True, timeout=60).stderr
+            return subprocess.run(
+                self.node.command("--bootstrap", *flags), capture_output=True, text=True, timeout=60
+            ).stderr
 
         self.node.etcd_port = None
         self.add_flags("--etcd-addr", f"0.0.0.0:{free_ports(1)[0]}")

@@ -41,7 +41,7 @@ class LockTest(QueueTest):
         waiters = [self.join("order") for _ in range(4)]
         for number, (call, _, key) in enumerate(waiters):
             self.assertEqual(call.result().key, key)
-            for later, _, _ in waiters[number + 1:]:
+            for later, _, _ in waiters[number + 1 :]:
                 self.assert_waits(later)
             self.client.call("Unlock", key=key)
 
@@ -51,8 +51,9 @@ class LockTest(QueueTest):
             self.assertEqual(self.client.call("Lock", name="sign", lease=-26).key, b"sign/-1a")
         key = self.client.call("Lock", name="default").key
         self.assertEqual(self.client.call("LeaseTimeToLive", ID=int(key.split(b"/")[1], 16)).grantedTTL, 60)
-        self.assertEqual(self.unknown_error(self.client.call, "Lock", name="x", lease=404),
-                         "etcdserver: requested lease not found")
+        self.assertEqual(
+            self.unknown_error(self.client.call, "Lock", name="x", lease=404), "etcdserver: requested lease not found"
+        )
         self.assertEqual(self.unknown_error(self.client.call, "Unlock"), "etcdserver: key is not provided")
 
     def test_a_waiter_that_gives_up_leaves_the_queue(self):
@@ -87,7 +88,9 @@ class LockTest(QueueTest):
         _, _, holder = self.join("long")
         waiter, _, _ = self.join("long")
         for start in range(0, 1_200, 120):
-            self.client.call("Txn", success=[{"request_put": {"key": f"long/{number}"}} for number in range(start, start + 120)])
+            self.client.call(
+                "Txn", success=[{"request_put": {"key": f"long/{number}"}} for number in range(start, start + 120)]
+            )
         self.assertEqual(self.client.call("Leader", name="long").kv.key, holder)
         revision = self.client.call("Unlock", key=holder).header.revision
         self.assertGreaterEqual(waiter.result().header.revision, revision)

@@ -73,12 +73,16 @@ class Conversion(EtcdTest):
             response = stream.receive()
             self.assertFalse(response.canceled, response)
             events += response.events
-        return [(event.type, event.kv.key, event.kv.mod_revision, event.prev_kv and event.prev_kv.value) for event in events]
+        return [
+            (event.type, event.kv.key, event.kv.mod_revision, event.prev_kv and event.prev_kv.value) for event in events
+        ]
 
     def check_keys(self, client, etcd):
         stored = {pair.key: {name: pair.field(name) for name in FIELDS} for pair in client.call("Range", **ALL).kvs}
-        self.assertTrue(stored == etcd.current, sorted(key for key in stored | etcd.current
-                                                       if stored.get(key) != etcd.current.get(key)))
+        self.assertTrue(
+            stored == etcd.current,
+            sorted(key for key in stored | etcd.current if stored.get(key) != etcd.current.get(key)),
+        )
 
 
 class RealFiles(Conversion):
@@ -87,8 +91,19 @@ class RealFiles(Conversion):
     def test_every_form_of_input(self):
         for version in ("3.4", "3.5"):
             directory, expected = self.unpack(version)
-            wanted = {"cluster": f"{expected['header']['cluster_id']:016x}", "revision": 7, "floor": 4, "changes": 4, "keys": 3,
-                      "leases": 1, "users": 3, "roles": 2, "access_control": True, "backup": str(self.backup), "error": None}
+            wanted = {
+                "cluster": f"{expected['header']['cluster_id']:016x}",
+                "revision": 7,
+                "floor": 4,
+                "changes": 4,
+                "keys": 3,
+                "leases": 1,
+                "users": 3,
+                "roles": 2,
+                "access_control": True,
+                "backup": str(self.backup),
+                "error": None,
+            }
             for name in ("snapshot.db", "data", "data/member/snap/db"):
                 with self.subTest(version=version, name=name):
                     report = self.convert(directory / name)
@@ -101,8 +116,10 @@ class RealFiles(Conversion):
         directory, expected = self.unpack("3.5")
         self.convert(directory / "data")
         client = self.restore()  # Its certificate names an administrator without a password.
-        self.assertEqual([{**pair, "key": b64(pair.key), "value": b64(pair.value)} for pair in client.call("Range", **ALL).kvs],
-                         expected["kvs"])
+        self.assertEqual(
+            [{**pair, "key": b64(pair.key), "value": b64(pair.value)} for pair in client.call("Range", **ALL).kvs],
+            expected["kvs"],
+        )
         app = {"token": client.call("Authenticate", name="app", password="word").token}
         lease = client.call("Range", app, key="app/leased").kvs[0].lease
         self.assertEqual(client.call("LeaseKeepAlive", app, ID=lease).TTL, 600)
@@ -124,9 +141,13 @@ class RealFiles(Conversion):
         etcd.put(b"secret")
         permissions = [{"type": "READWRITE", "key": b"", "range_end": end} for end in (b"", b"\0", b"z")]
         etcd.buckets.update(
-            auth={b"authEnabled": b"\1"}, authRoles={b"app": STORED.encode("Role", {"name": "app", "permissions": permissions})},
-            authUsers={b"client": STORED.encode("User", {"name": "client", "roles": ["app"]}),
-                       b"root": STORED.encode("User", {"name": "root", "roles": ["root"]})})
+            auth={b"authEnabled": b"\1"},
+            authRoles={b"app": STORED.encode("Role", {"name": "app", "permissions": permissions})},
+            authUsers={
+                b"client": STORED.encode("User", {"name": "client", "roles": ["app"]}),
+                b"root": STORED.encode("User", {"name": "root", "roles": ["root"]}),
+            },
+        )
         self.assertEqual(str(self.convert(etcd.encode())["warnings"]).count("allows nothing"), 3)
         client = self.restore()
         for method in ("Range", "Put", "DeleteRange"):
@@ -169,9 +190,13 @@ class RestoredCluster(Conversion):
             for start in starts:
                 stream.send(create_request={**ALL, "start_revision": start})
             responses = [stream.receive() for _ in range(2 * len(starts))]
-            answers = sorted((one.watch_id, len(one.events), one.compact_revision > 0) for one in responses if not one.created)
-            self.assertEqual([answer[1:] for answer in answers],
-                             [(events, False) if start == served else (0, True) for start in starts])
+            answers = sorted(
+                (one.watch_id, len(one.events), one.compact_revision > 0) for one in responses if not one.created
+            )
+            self.assertEqual(
+                [answer[1:] for answer in answers],
+                [(events, False) if start == served else (0, True) for start in starts],
+            )
 
     def test_watches_resume_or_are_compacted(self):
         etcd = EtcdBuilder()
@@ -181,13 +206,21 @@ class RestoredCluster(Conversion):
         etcd.buckets["meta"] = {b"finishedCompactRev": revision_key(2), b"scheduledCompactRev": revision_key(3)}
         self.convert(with_trailer(etcd.encode()))
         client = self.restore(size=2)
-        swapped = client.call("Txn", compare=[{"key": "lock", "target": "MOD", "mod_revision": 2}],
-                              success=[{"request_delete_range": {"key": "lock"}}])
+        swapped = client.call(
+            "Txn",
+            compare=[{"key": "lock", "target": "MOD", "mod_revision": 2}],
+            success=[{"request_delete_range": {"key": "lock"}}],
+        )
         now = swapped.header.revision
         self.assertTrue(swapped.succeeded)
         self.assertTrue(10**9 < now < 10**14, now)
-        changes = [("PUT", b"a", 3, None), ("PUT", b"a", 4, b"1"), ("PUT", b"z", 5, None), ("DELETE", b"a", 5, b"2"),
-                   ("DELETE", b"lock", now, b"0")]
+        changes = [
+            ("PUT", b"a", 3, None),
+            ("PUT", b"a", 4, b"1"),
+            ("PUT", b"z", 5, None),
+            ("DELETE", b"a", 5, b"2"),
+            ("DELETE", b"lock", now, b"0"),
+        ]
 
         def check(node):
             self.assertEqual(self.events(self.watch(3, node), now), changes)
@@ -202,7 +235,9 @@ class RestoredCluster(Conversion):
             self.assertEqual([pair.value for pair in call("Range", **ALL, revision=4).kvs], [b"2", b"0"])
             for read in ({"key": "z", "revision": last + 1}, {**ALL, "revision": last + 1}):
                 self.grpc_error(OUT_OF_RANGE, call, "Range", **read)
-                self.grpc_error(OUT_OF_RANGE, call, "Txn", success=[{"request_range": read}, {"request_put": {"key": "x"}}])
+                self.grpc_error(
+                    OUT_OF_RANGE, call, "Txn", success=[{"request_range": read}, {"request_put": {"key": "x"}}]
+                )
 
         check(self.cluster[1])
         for starts in ((3, last + 2), (last + 2, 3)):
@@ -258,6 +293,7 @@ class RestoredCluster(Conversion):
         def is_empty():
             status = json.loads(self.cluster.quorate("--json", "history", "status")[1])
             return status["changes"] == status["bytes"] == 0
+
         wait_until(is_empty, 30, "converted history remains")
 
     def test_an_empty_store_keeps_its_identity(self):
@@ -288,14 +324,18 @@ class RestoredCluster(Conversion):
         self.assertEqual(self.convert(etcd.encode())["changes"], 701)
         client = self.restore()
         self.check_keys(client, etcd)
-        self.assertTrue({pair.key: pair.value for pair in client.call("Range", **ALL, revision=etcd.revision - 1).kvs} == past)
+        self.assertTrue(
+            {pair.key: pair.value for pair in client.call("Range", **ALL, revision=etcd.revision - 1).kvs} == past
+        )
         self.assertGreater(client.call("Put", key="a").header.revision, bumped + 10**9)
 
 
 class Checkpoints(Conversion):
     def test_a_lease_keeps_its_remaining_time_and_the_abort_bump_suffices(self):
         etcd = EtcdBuilder()
-        etcd.buckets["lease"][struct.pack(">q", 9)] = STORED.encode("Lease", {"id": 9, "ttl": 10**6, "remaining_ttl": 600})
+        etcd.buckets["lease"][struct.pack(">q", 9)] = STORED.encode(
+            "Lease", {"id": 9, "ttl": 10**6, "remaining_ttl": 600}
+        )
         report = self.convert(etcd.encode())
         client = self.restore()
         lease = client.call("LeaseTimeToLive", ID=9)
@@ -315,7 +355,7 @@ class UnusualInput(Conversion):
     def test_page_sizes_and_a_torn_meta_page(self):
         for size, page in ((1024, 0), (16384, 1), (65536, 0)):
             data = bytearray(self.example(size))
-            data[page * size:page * size + 40] = bytes(40)
+            data[page * size : page * size + 40] = bytes(40)
             report = self.convert(bytes(data))
             self.assertEqual(report["keys"], 16)
             self.assertIn("meta page", report["warnings"][0])
@@ -325,21 +365,35 @@ class UnusualInput(Conversion):
 
         def changed(page, offset, byte):
             at = page * 4096 + offset
-            return whole[:at] + bytes([byte]) + whole[at + 1:]
-        for text, data in (("truncated", whole[:-4096]), ("truncated", with_trailer(whole)[:-1]), ("SHA-256", whole + bytes(32)),
-                           ("both meta pages", whole[:40]), ("used twice", changed(4, 24, 4)),
-                           ("out of range", changed(4, 24, 99)), ("invalid header", changed(4, 10, 1)),
-                           ("invalid header", changed(2, 15, 255)), ("invalid element", changed(2, 10, 7)),
-                           ("invalid element", changed(2, 31, 255)), ("out of order", changed(3, 151, 2)),
-                           ("revision 2 is invalid", changed(2, 161, 255))):
+            return whole[:at] + bytes([byte]) + whole[at + 1 :]
+
+        for text, data in (
+            ("truncated", whole[:-4096]),
+            ("truncated", with_trailer(whole)[:-1]),
+            ("SHA-256", whole + bytes(32)),
+            ("both meta pages", whole[:40]),
+            ("used twice", changed(4, 24, 4)),
+            ("out of range", changed(4, 24, 99)),
+            ("invalid header", changed(4, 10, 1)),
+            ("invalid header", changed(2, 15, 255)),
+            ("invalid element", changed(2, 10, 7)),
+            ("invalid element", changed(2, 31, 255)),
+            ("out of order", changed(3, 151, 2)),
+            ("revision 2 is invalid", changed(2, 161, 255)),
+        ):
             self.assertRegex(self.convert(data, code=FAILED)["error"], "damaged: .*" + text)
 
     def test_wrong_files(self):
         other = EtcdBuilder()
         del other.buckets["key"]
-        for text, source in (("is empty", b""), ("gzip", gzip.compress(self.example())), ("quorate import", b'{"kvs":[]}'),
-                             ("not an etcd snapshot", other.encode()), ("member/snap/db", self.directory),
-                             ("does not exist", self.directory / "none")):
+        for text, source in (
+            ("is empty", b""),
+            ("gzip", gzip.compress(self.example())),
+            ("quorate import", b'{"kvs":[]}'),
+            ("not an etcd snapshot", other.encode()),
+            ("member/snap/db", self.directory),
+            ("does not exist", self.directory / "none"),
+        ):
             self.assertIn(text, self.convert(source, code=USAGE)["error"])
 
     def test_archives(self):
@@ -366,6 +420,7 @@ class UnusualInput(Conversion):
             for number in range(puts):
                 etcd.delete(b"%d" % number, sub=number)
             return str(self.convert(etcd.encode(), "--cluster-id", "1")["warnings"])
+
         self.assertEqual(warnings(128, 1000), "[]")
         self.assertRegex(warnings(129, 1), "revision 2 is a transaction of 129 puts.*--etcd-max-txn-ops")
         self.assertIn("over 1.5 MiB", warnings(2, 1 << 20))
@@ -381,6 +436,7 @@ class UnusualInput(Conversion):
 
         def voted(term, member):
             return "STATE", "WalState", {"term": term, "vote": member}
+
         own, entry = ("METADATA", "WalMetadata", {"member_id": 1, "cluster_id": 5}), ("ENTRY", "WalEntry", {"term": 2})
         self.assertFalse(warns(own, voted(2, 1), entry))
         self.assertFalse(warns(own, voted(2, 1), entry, voted(3, 1)), "the leader has lost its majority")
@@ -394,8 +450,10 @@ class UnusualInput(Conversion):
         etcd.put(b"large", bytes(MAX_VALUE + 1))
         etcd.buckets["authUsers"][b"odd"] = STORED.encode("User", {"name": "odd", "password": "not a hash"})
         etcd.buckets["meta"][b"storageVersion"] = b"4.0.0"
-        self.assertRegex("\n".join(self.convert(etcd.encode(), code=FAILED)["problems"]),
-                         r"^.*4\.0\.0.*\nthe key '\\x1b.*4097 bytes.*\nthe value of 'large'.*\n.*odd.*$")
+        self.assertRegex(
+            "\n".join(self.convert(etcd.encode(), code=FAILED)["problems"]),
+            r"^.*4\.0\.0.*\nthe key '\\x1b.*4097 bytes.*\nthe value of 'large'.*\n.*odd.*$",
+        )
 
     def test_oversized_data_in_the_past_only_shortens_history(self):
         etcd = EtcdBuilder()

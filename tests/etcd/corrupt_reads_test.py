@@ -35,8 +35,12 @@ class CorruptReads(EtcdTest):
 
     def expect_gateways_to_fail(self, key: str) -> None:
         client = self.grpc()
-        for method, request in (("Range", {"key": key}), ("Range", ALL), ("Range", {**ALL, "count_only": True}),
-                                ("Txn", {"success": [{"request_range": {"key": key}}, {"request_range": ALL}]})):
+        for method, request in (
+            ("Range", {"key": key}),
+            ("Range", ALL),
+            ("Range", {**ALL, "count_only": True}),
+            ("Txn", {"success": [{"request_range": {"key": key}}, {"request_range": ALL}]}),
+        ):
             error = self.grpc_error(UNAVAILABLE, client.call, method, **request)
             self.assertIn("database", error.message)
             self.assertNotIn(GAVE_UP, error.message)
@@ -49,12 +53,22 @@ class CorruptReads(EtcdTest):
         self.start(3)
         for node in self.cluster:
             damage(node)
-        for read in (f"get {DAMAGED}", f"get {DAMAGED} --read eventual", f"get {DAMAGED} --node 2", f"get first {DAMAGED}",
-                     f"scan {DAMAGED}", f"scan {DAMAGED} --count", f"history show {DAMAGED}"):
+        for read in (
+            f"get {DAMAGED}",
+            f"get {DAMAGED} --read eventual",
+            f"get {DAMAGED} --node 2",
+            f"get first {DAMAGED}",
+            f"scan {DAMAGED}",
+            f"scan {DAMAGED} --count",
+            f"history show {DAMAGED}",
+        ):
             self.expect(REFUSED, *NO_DEADLINE, *read.split())
         self.expect(OTHER, *NO_DEADLINE, "scan", "k/", "--keys-only")  # in a later page
-        wait_until(lambda: all("\nquorate_database_corrupt 1\n" in node.http("/metrics")[1] for node in self.cluster),
-                   PATIENCE, self.cluster.logs)
+        wait_until(
+            lambda: all("\nquorate_database_corrupt 1\n" in node.http("/metrics")[1] for node in self.cluster),
+            PATIENCE,
+            self.cluster.logs,
+        )
         self.expect_gateways_to_fail(DAMAGED)
         for method in ("Snapshot", "HashKV"):
             self.grpc_error(INTERNAL, list, self.grpc().start(method))

@@ -16,9 +16,17 @@ from processes import BIN, DIE_WITH_PARENT, spawn
 class DevUsers(unittest.TestCase):
     def start(self, *flags, http_host="127.0.0.1"):
         self.ports = dict(zip(("client", "peer", "http", "etcd"), free_ports(4)))
-        addresses = [f"--{name}-addr={http_host if name == 'http' else '127.0.0.1'}:{port}" for name, port in self.ports.items()]
-        node = self.enterContext(spawn([*DIE_WITH_PARENT, BIN / "quorated", "--dev", *addresses, *flags],
-                                       stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True))
+        addresses = [
+            f"--{name}-addr={http_host if name == 'http' else '127.0.0.1'}:{port}" for name, port in self.ports.items()
+        ]
+        node = self.enterContext(
+            spawn(
+                [*DIE_WITH_PARENT, BIN / "quorated", "--dev", *addresses, *flags],
+                stdout=subprocess.PIPE,
+                stderr=subprocess.DEVNULL,
+                text=True,
+            )
+        )
         self.addCleanup(node.terminate)
         next(line for line in node.stdout if "etcdctl" in line)
         return self.enterContext(contextlib.closing(GrpcClient(("127.0.0.1", self.ports["etcd"]))))
@@ -55,15 +63,23 @@ class DevUsers(unittest.TestCase):
         client.call("AuthEnable")
 
         self.assertRaisesRegex(GrpcError, "user name is empty", client.call, "Range", key="app/a")
-        self.assertRaisesRegex(GrpcError, "authentication failed", client.call, "Authenticate", name="app", password="x")
+        self.assertRaisesRegex(
+            GrpcError, "authentication failed", client.call, "Authenticate", name="app", password="x"
+        )
         app = {"token": client.call("Authenticate", name="app", password="p" * 300).token}  # bcrypt uses 72 bytes
         self.assertEqual(client.call("Range", app, key="app/a").count, 1)
         self.assertEqual(client.call("RangeStream", app, key="app/", range_end="app0").range_response.count, 1)
         self.assertEqual(client.call("LeaseTimeToLive", app, ID=lease, keys=True).field("keys"), [b"app/a"])
-        for method, fields in (("Put", {"key": "app/a"}), ("RangeStream", {"key": "app/", "range_end": "z"}),
-                               ("LeaseKeepAlive", {"ID": lease}), ("AuthDisable", {})):
+        for method, fields in (
+            ("Put", {"key": "app/a"}),
+            ("RangeStream", {"key": "app/", "range_end": "z"}),
+            ("LeaseKeepAlive", {"ID": lease}),
+            ("AuthDisable", {}),
+        ):
             self.assertRaisesRegex(GrpcError, "permission denied", client.call, method, app, **fields)
-        self.assertEqual([self.http_status(), self.http_status(b"app:x"), self.http_status(b"app:" + b"p" * 72)], [401, 401, 200])
+        self.assertEqual(
+            [self.http_status(), self.http_status(b"app:x"), self.http_status(b"app:" + b"p" * 72)], [401, 401, 200]
+        )
         self.assertEqual([self.cli_succeeds(), self.cli_succeeds("--user", "app")], [False, True])
 
         client.call("AuthDisable", {"token": client.call("Authenticate", name="root", password="p" * 72).token})

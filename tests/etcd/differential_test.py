@@ -79,15 +79,17 @@ class InjectedDifferences(unittest.TestCase):
     def test_any_changed_field_of_a_reply(self):
         ours, theirs = listing(25, record(b"a", 20), record(b"b", 20)), listing(2, record(b"a", 2), record(b"b", 2))
         self.compare(ours, theirs)
-        injections = {"value": lambda reply: reply["kvs"][0].update(value=b"w"),
-                      "version": lambda reply: reply["kvs"][1].update(version=2),
-                      "revision in a gap": lambda reply: reply["kvs"][0].update(mod_revision=21),
-                      "lease": lambda reply: reply["kvs"][0].update(lease=1),
-                      "lost record": lambda reply: reply["kvs"].pop(),
-                      "order": lambda reply: reply["kvs"].reverse(),
-                      "count": lambda reply: reply.update(count=3),
-                      "more": lambda reply: reply.update(more=True),
-                      "old header": lambda reply: reply["header"].update(revision=19)}
+        injections = {
+            "value": lambda reply: reply["kvs"][0].update(value=b"w"),
+            "version": lambda reply: reply["kvs"][1].update(version=2),
+            "revision in a gap": lambda reply: reply["kvs"][0].update(mod_revision=21),
+            "lease": lambda reply: reply["kvs"][0].update(lease=1),
+            "lost record": lambda reply: reply["kvs"].pop(),
+            "order": lambda reply: reply["kvs"].reverse(),
+            "count": lambda reply: reply.update(count=3),
+            "more": lambda reply: reply.update(more=True),
+            "old header": lambda reply: reply["header"].update(revision=19),
+        }
         for name, inject in injections.items():
             with self.subTest(name), self.assertRaises(Difference):
                 changed = copy.deepcopy(ours)
@@ -95,7 +97,9 @@ class InjectedDifferences(unittest.TestCase):
                 self.compare(changed, theirs)
 
     def test_other_errors(self):
-        missing_key, missing_lease = Failure(3, "etcdserver: key not found"), Failure(5, "etcdserver: requested lease not found")
+        missing_key, missing_lease = Failure(3, "etcdserver: key not found"), Failure(
+            5, "etcdserver: requested lease not found"
+        )
         self.compare(missing_key, missing_key, "Put")
         for ours, theirs in ((missing_key, missing_lease), (missing_key, listing(3)), (listing(21), missing_key)):
             self.assertRaises(Difference, self.compare, ours, theirs, "Put")
@@ -104,7 +108,9 @@ class InjectedDifferences(unittest.TestCase):
         ours = listing(20, record(b"a", 20), record(b"b", 20))
         counts = self.compare(ours, listing(2, record(b"b", 2), record(b"a", 2)), sort_target="VERSION")
         self.assertEqual(counts[Documented.TIES], 1)
-        self.assertRaises(Difference, self.compare, ours, listing(2, record(b"c", 2), record(b"a", 2)), sort_target="VERSION")
+        self.assertRaises(
+            Difference, self.compare, ours, listing(2, record(b"c", 2), record(b"a", 2)), sort_target="VERSION"
+        )
 
     def test_lost_repeated_and_changed_events(self):
         first, second = {"kv": record(b"a", 2)}, {"kv": record(b"a", 3)}

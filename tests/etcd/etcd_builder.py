@@ -59,15 +59,17 @@ class Pages:
             return bytes(16) + struct.pack("<QHHI", 0, LEAF, len(pairs), 0) + node(LEAF, pairs)
         kind = LEAF
         while len(pairs) > 1:
-            pairs = [(pairs[at][0], self.add(kind, pairs[at:at + FAN_OUT])) for at in range(0, len(pairs), FAN_OUT)]
+            pairs = [(pairs[at][0], self.add(kind, pairs[at : at + FAN_OUT])) for at in range(0, len(pairs), FAN_OUT)]
             kind = BRANCH
         return struct.pack("<QQ", pairs[0][1], 0)
 
     def write_meta(self, number, root, transaction):
-        meta = struct.pack("<4I5Q", 0xED0CDAED, 2, self.size, 0, root, 0, 2**64 - 1, len(self.data) // self.size, transaction)
-        checksum = 0xcbf29ce484222325
+        meta = struct.pack(
+            "<4I5Q", 0xED0CDAED, 2, self.size, 0, root, 0, 2**64 - 1, len(self.data) // self.size, transaction
+        )
+        checksum = 0xCBF29CE484222325
         for byte in meta:
-            checksum = (checksum ^ byte) * 0x100000001b3 % 2**64
+            checksum = (checksum ^ byte) * 0x100000001B3 % 2**64
         struct.pack_into("<QHHI56sQ", self.data, number * self.size, number, META, 0, 0, meta, checksum)
 
 
@@ -81,8 +83,14 @@ class EtcdBuilder:
     def put(self, key, value=b"v", lease=0, sub=0):
         self.revision += not sub
         before = self.current.get(key, {"create_revision": self.revision, "version": 0})
-        self.current[key] = {**before, "key": key, "value": value, "lease": lease, "mod_revision": self.revision,
-                             "version": before["version"] + 1}
+        self.current[key] = {
+            **before,
+            "key": key,
+            "value": value,
+            "lease": lease,
+            "mod_revision": self.revision,
+            "version": before["version"] + 1,
+        }
         self.buckets["key"][revision_key(self.revision, sub)] = STORED.encode("KeyValue", self.current[key])
         return self.revision
 

@@ -70,8 +70,11 @@ class EtcdTest(ClusterTest):
         """Skips the test if etcdctl is not installed."""
         if not shutil.which("etcdctl"):
             self.skipTest("etcdctl is not installed (Debian: etcd-client)")
-        flags = [f"--endpoints={'https' if self.tls else 'http'}://{(node or self.cluster[1]).etcd_endpoint}",
-                 "--dial-timeout=20s", "--command-timeout=20s"]
+        flags = [
+            f"--endpoints={'https' if self.tls else 'http'}://{(node or self.cluster[1]).etcd_endpoint}",
+            "--dial-timeout=20s",
+            "--command-timeout=20s",
+        ]
         if self.tls:
             flags.append(f"--cacert={self.certs}/authority.crt")
         if self.tls and user:

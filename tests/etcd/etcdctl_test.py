@@ -28,7 +28,9 @@ class Etcdctl(EtcdTest):
         self.assertEqual(lines, expected)
 
         self.etcdctl("compaction", deleted["header"]["revision"])
-        self.assertIn("required revision has been compacted", self.etcdctl("get", "k/a", "--rev", first, succeeds=False))
+        self.assertIn(
+            "required revision has been compacted", self.etcdctl("get", "k/a", "--rev", first, succeeds=False)
+        )
 
     def test_leases_and_locks(self):
         lease = self.etcdctl("lease", "grant", 3600).split()[1]

@@ -18,6 +18,7 @@ class SmallDatabase(EtcdTest):
     def test_the_history_gets_a_quarter_unless_it_has_its_own_limit(self):
         def limit():
             return self.cluster[1].status()["history"]["max_bytes"]
+
         self.assertEqual(limit(), 2 * MIB)
         self.cluster.administer("history", "on", "--max-bytes", "3MiB", "--yes")
         self.cluster.administer("history", "on", "--retention", "2h", "--yes")
@@ -58,7 +59,9 @@ class Defragment(EtcdTest):
         call("Compact", revision=call("Put", key="last").header.revision)
         call("Defragment")
         wait_until(lambda: call("Status").dbSize < 4_500_000, 60, lambda: call("Status").dbSize)
-        self.assertEqual([len(call("Range", key=str(number)).kvs[0].value) for number in range(60)], [4, 100_000, 100_000] * 20)
+        self.assertEqual(
+            [len(call("Range", key=str(number)).kvs[0].value) for number in range(60)], [4, 100_000, 100_000] * 20
+        )
 
 
 class LargeDelete(EtcdTest):

@@ -32,15 +32,22 @@ class GatewayTest(EtcdTest):
 
     def test_a_transaction_with_a_large_value(self):
         value = b64(bytes(range(256)) * 5_000)
-        reply = self.http.call("kv/txn", compare=[{"key": b64("t"), "target": "CREATE", "create_revision": 0}],
-                               success=[{"request_put": {"key": b64("t"), "value": value}}, {"requestRange": {"key": b64("t")}}])
+        reply = self.http.call(
+            "kv/txn",
+            compare=[{"key": b64("t"), "target": "CREATE", "create_revision": 0}],
+            success=[{"request_put": {"key": b64("t"), "value": value}}, {"requestRange": {"key": b64("t")}}],
+        )
         self.assertTrue(reply["responses"][1]["response_range"]["kvs"][0]["value"] == value)
 
     def test_errors(self):
         self.assertEqual(self.error("kv/put", ""), (400, 3, "etcdserver: key is not provided"))
-        self.assertEqual(self.error("kv/put", {"key": b64("e"), "lease": 1}), (404, 5, "etcdserver: requested lease not found"))
-        self.assertEqual(self.error("kv/put", {"key": b64("e"), "value": "A" * (3 << 20)}),
-                         (400, 3, "etcdserver: request is too large"))
+        self.assertEqual(
+            self.error("kv/put", {"key": b64("e"), "lease": 1}), (404, 5, "etcdserver: requested lease not found")
+        )
+        self.assertEqual(
+            self.error("kv/put", {"key": b64("e"), "value": "A" * (3 << 20)}),
+            (400, 3, "etcdserver: request is too large"),
+        )
         self.assertEqual(self.error("kv/put", "{")[:2], (400, 3))
         self.assertEqual(self.error("kv/range", "", {"Grpc-Timeout": "soon"})[:2], (400, 3))
         self.assertEqual(self.error("kv/nothing", "")[0], 404)
@@ -65,7 +72,9 @@ class GatewayTest(EtcdTest):
         self.assertEqual(self.http.call("kv/lease/timetolive", ID=lease)["TTL"], "-1")
 
     def test_several_watches_in_one_body(self):
-        stream = self.http.stream("watch", "".join(json.dumps({"create_request": {"key": b64(key)}}) for key in ("w0", "w1")))
+        stream = self.http.stream(
+            "watch", "".join(json.dumps({"create_request": {"key": b64(key)}}) for key in ("w0", "w1"))
+        )
         self.addCleanup(stream.close)
         self.assertTrue(stream.response.chunked)
         self.assertEqual([stream.receive()["result"]["created"] for _ in range(2)], [True, True])

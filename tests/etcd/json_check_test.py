@@ -13,17 +13,23 @@ class JsonApi(EtcdTest):
     def test_a_leader_election(self):
         api, key = self.gateway(), b64("/service/leader")
         self.assertEqual(json.loads(api.request("/version", method="GET")[2])["etcdcluster"], "3.6.0")
-        self.assertEqual(api.call("cluster/member/list")["members"][0]["clientURLs"], [f"http://{self.cluster[1].etcd_endpoint}"])
+        self.assertEqual(
+            api.call("cluster/member/list")["members"][0]["clientURLs"], [f"http://{self.cluster[1].etcd_endpoint}"]
+        )
         watch = api.stream("watch", {"create_request": {"key": key}})
         self.addCleanup(watch.close)
         self.assertTrue(watch.receive()["result"]["created"])
         lease = api.call("lease/grant", TTL=3600)["ID"]
 
         def campaign(name):
-            return api.call("kv/txn", compare=[{"key": key, "target": "CREATE", "create_revision": 0}],
-                            success=[{"request_put": {"key": key, "value": b64(name), "lease": lease}}]).get("succeeded")
+            return api.call(
+                "kv/txn",
+                compare=[{"key": key, "target": "CREATE", "create_revision": 0}],
+                success=[{"request_put": {"key": key, "value": b64(name), "lease": lease}}],
+            ).get("succeeded")
+
         self.assertEqual([campaign("first"), campaign("second")], [True, None])
-        held, = api.call("kv/range", key=key, serializable=True)["kvs"]
+        (held,) = api.call("kv/range", key=key, serializable=True)["kvs"]
         self.assertEqual((held["value"], held["lease"], held["version"]), (b64("first"), lease, "1"))
         self.assertEqual(self.expect(0, "get", "etcd//service/leader").strip(), b"first")
         self.assertEqual(watch.receive()["result"]["events"], [{"kv": held}])

@@ -80,8 +80,10 @@ class Differential(EtcdTest):
             for name, server in servers.items():
                 actual = server.call(method, request, model.revision)
                 if actual not in allowed:
-                    self.fail(f"seed {SEED}, request {number}: {method} {SHORT.repr(request)}\n"
-                              f"model: {SHORT.repr(allowed)}\n{name}: {SHORT.repr(actual)}")
+                    self.fail(
+                        f"seed {SEED}, request {number}: {method} {SHORT.repr(request)}\n"
+                        f"model: {SHORT.repr(allowed)}\n{name}: {SHORT.repr(actual)}"
+                    )
 
     def servers(self):
         servers = {"quorate": Server(self.grpc())}

@@ -8,11 +8,21 @@ NO_LEASE = (5, "etcdserver: requested lease not found")
 NO_KEY = (3, "etcdserver: key not found")
 DUPLICATE = (3, "etcdserver: duplicate key given in txn request")
 LEASES = (7, 9)
-FIELDS = {"KEY": "key", "VERSION": "version", "CREATE": "create_revision", "MOD": "mod_revision",
-          "VALUE": "value", "LEASE": "lease"}
+FIELDS = {
+    "KEY": "key",
+    "VERSION": "version",
+    "CREATE": "create_revision",
+    "MOD": "mod_revision",
+    "VALUE": "value",
+    "LEASE": "lease",
+}
 RELATIONS = {"EQUAL": operator.eq, "NOT_EQUAL": operator.ne, "GREATER": operator.gt, "LESS": operator.lt}
-FILTERS = {"min_mod_revision": ("mod_revision", operator.ge), "max_mod_revision": ("mod_revision", operator.le),
-           "min_create_revision": ("create_revision", operator.ge), "max_create_revision": ("create_revision", operator.le)}
+FILTERS = {
+    "min_mod_revision": ("mod_revision", operator.ge),
+    "max_mod_revision": ("mod_revision", operator.le),
+    "min_create_revision": ("create_revision", operator.ge),
+    "max_create_revision": ("create_revision", operator.le),
+}
 OPERATIONS = {"Range": "range", "Put": "put", "DeleteRange": "delete_range", "Txn": "txn"}
 
 
@@ -26,7 +36,7 @@ def selects(request, key):
 
 
 def unwrap(operation):
-    (name, request), = operation.items()
+    ((name, request),) = operation.items()
     return name.removeprefix("request_"), request
 
 
@@ -57,9 +67,14 @@ def conflicts(txn):
         for position, operation in enumerate(branch):
             if "request_txn" in operation:
                 yield from conflicts(operation["request_txn"])
-            for other in branch[:position] + branch[position + 1:]:
-                yield from ((put, write, other) for kind, put in writes_of(operation) if kind == "put"
-                            for _, write in writes_of(other) if selects(write, put["key"]))
+            for other in branch[:position] + branch[position + 1 :]:
+                yield from (
+                    (put, write, other)
+                    for kind, put in writes_of(operation)
+                    if kind == "put"
+                    for _, write in writes_of(other)
+                    if selects(write, put["key"])
+                )
 
 
 class Model:
@@ -98,7 +113,10 @@ class Model:
     def txn(self, request):
         succeeded = all(map(self.holds, request["compare"]))
         operations = map(unwrap, request["success" if succeeded else "failure"])
-        return {"succeeded": succeeded, "responses": [{f"response_{kind}": self.run(kind, one)} for kind, one in operations]}
+        return {
+            "succeeded": succeeded,
+            "responses": [{f"response_{kind}": self.run(kind, one)} for kind, one in operations],
+        }
 
     def holds(self, compare):
         records = [kv for key, kv in self.before.items() if selects(compare, key)]
@@ -115,9 +133,14 @@ class Model:
             self.errors.append(NO_LEASE)
         if not old and (request.get("ignore_value") or request.get("ignore_lease")):
             self.errors.append(NO_KEY)
-        self.state[key] = {"key": key, "value": (old if request.get("ignore_value") else request).get("value", b""),
-                           "lease": old.get("lease", 0) if request.get("ignore_lease") else lease, "mod_revision": revision,
-                           "create_revision": old.get("create_revision", revision), "version": old.get("version", 0) + 1}
+        self.state[key] = {
+            "key": key,
+            "value": (old if request.get("ignore_value") else request).get("value", b""),
+            "lease": old.get("lease", 0) if request.get("ignore_lease") else lease,
+            "mod_revision": revision,
+            "create_revision": old.get("create_revision", revision),
+            "version": old.get("version", 0) + 1,
+        }
         self.changed = True
         return {"prev_kv": old if request.get("prev_kv") else None}
 
@@ -136,13 +159,13 @@ class Model:
         count, order = len(records), request.get("sort_order", "NONE")
         filters = [(*FILTERS[name], request[name]) for name in FILTERS if request.get(name)]
         if limit and order == "NONE" and not filters:
-            del records[limit + 1:]
+            del records[limit + 1 :]
         records = [kv for kv in records if all(relation(kv[field], bound) for field, relation, bound in filters)]
         if isinstance(order, str):
             records.sort(key=operator.itemgetter(FIELDS[request.get("sort_target", "KEY")]), reverse=order == "DESCEND")
         if request.get("count_only"):
             return {"count": count}
-        kvs = [{**kv, "value": b""} if request.get("keys_only") else kv for kv in records[:limit or None]]
+        kvs = [{**kv, "value": b""} if request.get("keys_only") else kv for kv in records[: limit or None]]
         return {"count": count, "more": len(kvs) < len(records), "kvs": kvs}
 
 
@@ -151,7 +174,7 @@ class Generator:
 
     # etcd's order of equal records is stable only up to twelve records.
     KEYS = (b"\0", b"a", b"a\0", b"a/1", b"a/2", b"b", b"b\xff", b"c", b"\xff", b"\xff\xff")
-    EXTREMES = (-2, -(1 << 63), 10 ** 12, (1 << 63) - 1)
+    EXTREMES = (-2, -(1 << 63), 10**12, (1 << 63) - 1)
 
     def __init__(self, random, model, large=False):
         self.random, self.model, self.large = random, model, large
@@ -168,8 +191,10 @@ class Generator:
     def is_portable(self, txn):
         """etcd overlooks some conflicts with an open-ended or nested delete, which Quorate rejects."""
         found = list(conflicts(txn))
-        overlooked = any("range_end" in write and (write["range_end"] == b"\0" or "request_txn" in operation)
-                         for _, write, operation in found)
+        overlooked = any(
+            "range_end" in write and (write["range_end"] == b"\0" or "request_txn" in operation)
+            for _, write, operation in found
+        )
         return not found or (not overlooked and self.chance(0.1))
 
     def chance(self, probability):
@@ -208,15 +233,24 @@ class Generator:
     def range(self):
         yes = self.pick(True)
         return self.keys(0.7) | self.some(
-            limit=(0.5, self.pick(1, 1, 2, 3, 5, *self.EXTREMES[1:])), revision=(0.2, self.revision),
-            sort_order=(0.5, self.pick("ASCEND", "DESCEND", "DESCEND", 9)), keys_only=(0.2, yes), count_only=(0.1, yes),
-            sort_target=(0.5, self.pick("VERSION", "CREATE", "MOD", "VALUE")), serializable=(0.2, yes),
-            **{name: (0.08, self.revision) for name in FILTERS})
+            limit=(0.5, self.pick(1, 1, 2, 3, 5, *self.EXTREMES[1:])),
+            revision=(0.2, self.revision),
+            sort_order=(0.5, self.pick("ASCEND", "DESCEND", "DESCEND", 9)),
+            keys_only=(0.2, yes),
+            count_only=(0.1, yes),
+            sort_target=(0.5, self.pick("VERSION", "CREATE", "MOD", "VALUE")),
+            serializable=(0.2, yes),
+            **{name: (0.08, self.revision) for name in FILTERS},
+        )
 
     def put(self):
         yes = self.pick(True)
-        put = {"key": self.key()} | self.some(prev_kv=(0.5, yes), ignore_value=(0.05, yes), ignore_lease=(0.05, yes),
-                                              lease=(0.2, self.pick(*LEASES * 10, 8, -1)))
+        put = {"key": self.key()} | self.some(
+            prev_kv=(0.5, yes),
+            ignore_value=(0.05, yes),
+            ignore_lease=(0.05, yes),
+            lease=(0.2, self.pick(*LEASES * 10, 8, -1)),
+        )
         return put if "ignore_value" in put and self.chance(0.9) else put | {"value": self.value()}
 
     def delete_range(self):
@@ -224,11 +258,19 @@ class Generator:
 
     def compare(self):
         target = self.random.choice(("VERSION", "CREATE", "MOD", "VALUE", "LEASE") * 6 + (9,))
-        field = FIELDS[target] if target != 9 and self.chance(0.9) else self.random.choice(("version", "value", "lease"))
-        operands = {"value": self.pick(b"", b"x", b"y"), "version": self.pick(0, 1, 2, 3, *self.EXTREMES),
-                    "lease": self.pick(0, 0, 8, *LEASES, *self.EXTREMES)}
-        return self.keys(0.3) | {"target": target, "result": self.random.choice((*RELATIONS,) * 6 + (9,)),
-                                 field: operands.get(field, self.revision)()}
+        field = (
+            FIELDS[target] if target != 9 and self.chance(0.9) else self.random.choice(("version", "value", "lease"))
+        )
+        operands = {
+            "value": self.pick(b"", b"x", b"y"),
+            "version": self.pick(0, 1, 2, 3, *self.EXTREMES),
+            "lease": self.pick(0, 0, 8, *LEASES, *self.EXTREMES),
+        }
+        return self.keys(0.3) | {
+            "target": target,
+            "result": self.random.choice((*RELATIONS,) * 6 + (9,)),
+            field: operands.get(field, self.revision)(),
+        }
 
     def txn(self, depth=0, read_only=None):
         read_only = self.chance(0.25) if read_only is None else read_only
@@ -238,6 +280,8 @@ class Generator:
             kind = self.random.choices(("range", "txn", "put", "delete_range"), weights)[0]
             return {f"request_{kind}": self.txn(depth + 1, read_only) if kind == "txn" else getattr(self, kind)()}
 
-        return {"compare": [self.compare() for _ in range(self.random.randrange(3))],
-                "success": [operation() for _ in range(self.random.randrange(6))],
-                "failure": [operation() for _ in range(self.random.randrange(4))]}
+        return {
+            "compare": [self.compare() for _ in range(self.random.randrange(3))],
+            "success": [operation() for _ in range(self.random.randrange(6))],
+            "failure": [operation() for _ in range(self.random.randrange(4))],
+        }

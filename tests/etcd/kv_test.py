@@ -30,7 +30,7 @@ class Kv(EtcdTest):
     def fill(self, prefix, count, value=lambda number: "v"):
         keys = [b"%s%04d" % (prefix, number) for number in range(count)]
         for start in range(0, count, 128):
-            self.call("Txn", success=[put(key, value(start + n)) for n, key in enumerate(keys[start:start + 128])])
+            self.call("Txn", success=[put(key, value(start + n)) for n, key in enumerate(keys[start : start + 128])])
         return keys
 
     def test_a_paged_list_is_one_state_with_exact_counts(self):
@@ -41,7 +41,9 @@ class Kv(EtcdTest):
         self.call("Put", key=keys[900] + b"x")
         pages = [first]
         while pages[-1].more:
-            pages.append(self.call("Range", **{**request, "key": pages[-1].kvs[-1].key + b"\0"}, revision=first.header.revision))
+            pages.append(
+                self.call("Range", **{**request, "key": pages[-1].kvs[-1].key + b"\0"}, revision=first.header.revision)
+            )
         self.assertEqual([page.count for page in pages], [1300, 700, 100])
         self.assertEqual([kv.key for page in pages for kv in page.kvs], keys)
         self.assertEqual(self.call("Range", **request).count, 1201)
@@ -78,7 +80,9 @@ class Kv(EtcdTest):
         for size in 1, 100_000, 900_000:
             value = b"v" * size
             written = [self.call("Put", key=key, value=value).header.revision for key in ("single/a", "single/b")]
-            reply = self.call("Txn", compare=[{"key": "single/a", "target": "MOD", "mod_revision": written[0]}], success=gets)
+            reply = self.call(
+                "Txn", compare=[{"key": "single/a", "target": "MOD", "mod_revision": written[0]}], success=gets
+            )
             found = [[(kv.mod_revision, kv.value == value) for kv in one.response_range.kvs] for one in reply.responses]
             self.assertEqual(found, [[(written[0], True)], [], [(written[1], True)], [(written[0], True)]])
             self.assertGreaterEqual(reply.header.revision, written[1])
@@ -99,14 +103,20 @@ class Kv(EtcdTest):
             gets = [{"request_range": {"key": key, "revision": revision}} for key in keys]
             before = requests()
             reply = self.call("Txn", compare=compare, success=gets)
-            self.assertTrue([[kv.value for kv in one.response_range.kvs] for one in reply.responses] == list(values.values()))
+            self.assertTrue(
+                [[kv.value for kv in one.response_range.kvs] for one in reply.responses] == list(values.values())
+            )
             self.assertIn(requests() - before, range(1, 20))
 
     def test_failed_comparisons_return_the_largest_values(self):
         value = b"x" * ((1536 << 10) - 100)
         self.call("Put", key="large", value=value)
         self.rejects("request is too large", "Put", key="large", value=value + b"x" * 100)
-        request = {"compare": [{"key": "large"}], "success": [put("large")], "failure": [{"request_range": {"key": "large"}}]}
+        request = {
+            "compare": [{"key": "large"}],
+            "success": [put("large")],
+            "failure": [{"request_range": {"key": "large"}}],
+        }
         calls = 6 if sanitizers.ACTIVE else 24  # All must finish within the port's limit of 7 s.
         for call in [self.client.start("Txn", **request) for _ in range(calls)]:
             self.assertTrue(call.result().responses[0].response_range.kvs[0].value == value)
@@ -122,7 +132,9 @@ class Kv(EtcdTest):
     def test_nested_transactions_share_the_limit_of_operations(self):
         reads = [{"request_range": {"key": "a"}}] * 127
         self.call("Txn", success=[{"request_txn": {"failure": reads}}])
-        self.rejects("too many operations in txn request", "Txn", success=[{"request_txn": {"failure": reads}}, put("a")])
+        self.rejects(
+            "too many operations in txn request", "Txn", success=[{"request_txn": {"failure": reads}}, put("a")]
+        )
         self.rejects("key not found", "Txn", failure=[{}])
 
     def test_errors_are_chosen_in_the_order_of_etcd(self):
@@ -131,13 +143,21 @@ class Kv(EtcdTest):
         self.rejects("key not found", "Txn", success=[{"request_put": orphan}])
         future, valid = {"request_range": {"key": "a", "revision": 1 << 60}}, {"key": "order/new"}
         nested = {"request_txn": {"success": [future]}}
-        self.rejects("requested lease not found", "Txn", code=5, success=[nested, {"request_put": {**valid, "lease": 404}}])
+        self.rejects(
+            "requested lease not found", "Txn", code=5, success=[nested, {"request_put": {**valid, "lease": 404}}]
+        )
         valid["lease"] = self.call("LeaseGrant", TTL=600).ID
-        self.rejects("mvcc: required revision is a future revision", "Txn", code=11, success=[future, {"request_put": valid}])
+        self.rejects(
+            "mvcc: required revision is a future revision", "Txn", code=11, success=[future, {"request_put": valid}]
+        )
         self.assertEqual(self.call("Range", key="order/new", revision=-1).count, 0)
         for writes in [], [{"request_put": valid}]:
-            self.rejects("mvcc: required revision has been compacted", "Txn", code=11,
-                         success=[{"request_range": {"key": "a", "revision": -2}}, *writes])
+            self.rejects(
+                "mvcc: required revision has been compacted",
+                "Txn",
+                code=11,
+                success=[{"request_range": {"key": "a", "revision": -2}}, *writes],
+            )
         self.assertEqual(self.call("Range", key="order/new").count, 0)
         self.assertTrue(self.call("Txn", success=[{"request_range": {"key": "a", "revision": -1}}]).succeeded)
 

@@ -56,7 +56,9 @@ class LargeResults(LaggingNodeTest):
         keys = [b"tasks/%d" % number for number in range(4)]
         deletes = [{"request_delete_range": {"key": key, "prev_kv": True}} for key in keys]
         records, reply = self.take_during_compaction(keys, "Txn", success=deletes)
-        self.assertTrue([(kv.key, kv.value) for part in reply.responses for kv in part.response_delete_range.prev_kvs] == records)
+        self.assertTrue(
+            [(kv.key, kv.value) for part in reply.responses for kv in part.response_delete_range.prev_kvs] == records
+        )
 
 
 class Reads(LaggingNodeTest):
@@ -111,13 +113,17 @@ class Reads(LaggingNodeTest):
         self.assertEqual(self.count("primary"), 1)
         self.follower.terminate()
         self.write("Put", key="primary", value="new")
-        self.cluster.network.partition([self.follower.id], [node.id for node in self.cluster if node is not self.follower])
+        self.cluster.network.partition(
+            [self.follower.id], [node.id for node in self.cluster if node is not self.follower]
+        )
         self.follower.start()
         wait_until(lambda: self.follower.says("applied"), 30, self.cluster.logs)
         client = self.grpc(self.follower)
         self.assertEqual(client.call("Range", {"quorate-read": "eventual"}, key="primary").kvs[0].value, b"old")
         for keys in {}, {"range_end": "q"}:
-            self.grpc_error(UNAVAILABLE, client.call, "Range", {"grpc-timeout": "400m"}, key="primary", serializable=True, **keys)
+            self.grpc_error(
+                UNAVAILABLE, client.call, "Range", {"grpc-timeout": "400m"}, key="primary", serializable=True, **keys
+            )
         self.assertEqual(self.gateway(self.follower).request("/health", method="GET")[0], 503)
         # kubeadm restarts a member that fails this probe, so it must not depend on a quorum.
         self.assertEqual(self.gateway(self.follower).request("/health?serializable=true", method="GET")[0], 200)
@@ -136,8 +142,16 @@ class Tokens(LaggingNodeTest):
         self.grpc(self.follower).call("Range", key="a", range_end="b")
         self.cluster.network.slow(self.leader.id, self.follower.id, 600)
         for _ in "a new user", "a new password":
-            code, password, error = self.cluster.quorate("user", "set", "anna", "--roles", "all", "--new-secret",
-                                                         ids=(self.leader.id,), env={**os.environ, **self.cluster.operator})
+            code, password, error = self.cluster.quorate(
+                "user",
+                "set",
+                "anna",
+                "--roles",
+                "all",
+                "--new-secret",
+                ids=(self.leader.id,),
+                env={**os.environ, **self.cluster.operator},
+            )
             self.assertEqual(code, 0, error)
             token = self.grpc(self.leader).call("Authenticate", name="anna", password=password.decode().strip()).token
             self.grpc(self.follower).call("Put", {"token": token}, key="a")

@@ -13,10 +13,12 @@ class LeaseTest(EtcdTest):
         self.client = self.grpc()
 
     def test_chosen_ids(self):
-        for lease in (5, -1, -2**63, 2**63 - 1):
+        for lease in (5, -1, -(2**63), 2**63 - 1):
             self.assertEqual(self.client.call("LeaseGrant", ID=lease, TTL=600).ID, lease)
-            self.assertEqual(self.grpc_error(9, self.client.call, "LeaseGrant", ID=lease, TTL=600).message,
-                             "etcdserver: lease already exists")
+            self.assertEqual(
+                self.grpc_error(9, self.client.call, "LeaseGrant", ID=lease, TTL=600).message,
+                "etcdserver: lease already exists",
+            )
             self.assertIn(lease, [status.ID for status in self.client.call("LeaseLeases").leases])
             self.client.call("Put", key="chosen", lease=lease)
             self.assertEqual(self.client.call("Range", key="chosen").kvs[0].lease, lease)
@@ -25,16 +27,19 @@ class LeaseTest(EtcdTest):
             self.assertEqual(self.client.call("Range", key="chosen", revision=revoked - 1).count, 1)
 
     def test_ttl_bounds(self):
-        granted = [self.client.call("LeaseGrant", TTL=ttl).TTL for ttl in (-2**63, 0, 1, 3, 9 * 10**9)]
+        granted = [self.client.call("LeaseGrant", TTL=ttl).TTL for ttl in (-(2**63), 0, 1, 3, 9 * 10**9)]
         self.assertEqual(granted, [2, 2, 2, 3, 9 * 10**9])
         for ttl in (9 * 10**9 + 1, 2**63 - 1):
-            self.assertEqual(self.grpc_error(11, self.client.call, "LeaseGrant", TTL=ttl).message,
-                             "etcdserver: too large lease TTL")
+            self.assertEqual(
+                self.grpc_error(11, self.client.call, "LeaseGrant", TTL=ttl).message, "etcdserver: too large lease TTL"
+            )
 
     def test_unknown_leases(self):
         for lease in (0, 404):
-            self.assertEqual(self.grpc_error(5, self.client.call, "LeaseRevoke", ID=lease).message,
-                             "etcdserver: requested lease not found")
+            self.assertEqual(
+                self.grpc_error(5, self.client.call, "LeaseRevoke", ID=lease).message,
+                "etcdserver: requested lease not found",
+            )
             for method, ttl in (("LeaseTimeToLive", -1), ("LeaseKeepAlive", 0)):
                 reply = self.client.call(method, ID=lease)
                 self.assertEqual((reply.ID, reply.TTL), (lease, ttl))
@@ -44,7 +49,9 @@ class LeaseTest(EtcdTest):
         lease = self.client.call("LeaseGrant", TTL=600).ID
         keys = [b"k%04d" % number for number in range(1_200)]
         for start in range(0, len(keys), 120):
-            self.client.call("Txn", success=[{"request_put": {"key": key, "lease": lease}} for key in keys[start:start + 120]])
+            self.client.call(
+                "Txn", success=[{"request_put": {"key": key, "lease": lease}} for key in keys[start : start + 120]]
+            )
         for outside in ("a", "z"):
             self.expect(0, "put", outside, "x", "--lease", str(lease))
         reply = self.client.call("LeaseTimeToLive", ID=lease, keys=True)

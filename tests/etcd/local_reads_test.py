@@ -32,13 +32,19 @@ class LocalReads(EtcdTest):
         self.cluster.administer("global", "add", "g/")
         self.call("put", encoded(key="g/flag", value="on"))
         flag, other = {"request_range": encoded(key="g/flag")}, {"request_range": encoded(key="other")}
-        for path, request in (("range", encoded(key="g/flag")), ("range", encoded(key="g/", range_end="g0")),
-                              ("txn", {"success": [flag]})):
+        for path, request in (
+            ("range", encoded(key="g/flag")),
+            ("range", encoded(key="g/", range_end="g0")),
+            ("txn", {"success": [flag]}),
+        ):
             wait_until(lambda: self.call(path, request)[1], PATIENCE, f"{request} is not local")
             self.assertIn(encoded(value="on")["value"], json.dumps(self.call(path, request)[0]))
-        for path, request in (("range", encoded(key="g/", range_end="h")), ("txn", {"success": [flag, other]}),
-                              ("txn", {"compare": [{"target": "VERSION", **encoded(key="g/absent")}], "success": [other]}),
-                              ("txn", {"success": [flag, {"request_range": encoded(key="a", range_end="b")}]})):
+        for path, request in (
+            ("range", encoded(key="g/", range_end="h")),
+            ("txn", {"success": [flag, other]}),
+            ("txn", {"compare": [{"target": "VERSION", **encoded(key="g/absent")}], "success": [other]}),
+            ("txn", {"success": [flag, {"request_range": encoded(key="a", range_end="b")}]}),
+        ):
             self.assertFalse(self.call(path, request)[1], request)
 
 

@@ -83,12 +83,14 @@ class SmallBudget(EtcdTest):
         call, keys = self.grpc().call, [b"big/%02d" % number for number in range(30)]
         page = {**first(30), "limit": 1000}
         reads = [{"request_range": page}] * 2
-        replies = [call("Txn", success=operations) for operations in (reads, reads + [{"request_put": {"key": "small"}}])]
+        replies = [
+            call("Txn", success=operations) for operations in (reads, reads + [{"request_put": {"key": "small"}}])
+        ]
         results = [(one.response_range, keys) for reply in replies for one in reply.responses[:2]]
         results += [(call("Range", **page), keys), (call("Range", **page, sort_order="DESCEND"), keys[::-1])]
         for result, order in results:
             self.assertTrue(result.more and result.kvs)
-            self.assertEqual(([kv.key for kv in result.kvs], result.count), (order[:len(result.kvs)], 30))
+            self.assertEqual(([kv.key for kv in result.kvs], result.count), (order[: len(result.kvs)], 30))
 
     def test_unread_lists_do_not_block_a_smaller_one(self):
         for _ in range(2):
@@ -118,7 +120,9 @@ class SmallBudget(EtcdTest):
     def test_a_burst_of_gets_waits_for_memory(self):
         for serializable in False, True:
             client = self.grpc(window=1 << 28)
-            for _ in range(10):  # The node then expects small responses, and has proved that it caught up after its start.
+            for _ in range(
+                10
+            ):  # The node then expects small responses, and has proved that it caught up after its start.
                 client.call("Range", key="absent", serializable=serializable)
             calls = [client.start("Range", key="big/00", serializable=serializable) for _ in range(50)]
             time.sleep(0.3)
@@ -165,7 +169,10 @@ class SmallBudget(EtcdTest):
         for filters in ([], ["NODELETE"]):
             stream.send(create_request={**jobs, "prev_kv": True, "fragment": True, "filters": filters})
             stream.receive()
-        call("Txn", success=[{"request_put": {"key": "jobs/z"}}, {"request_delete_range": {**jobs, "range_end": "jobs/a"}}])
+        call(
+            "Txn",
+            success=[{"request_put": {"key": "jobs/z"}}, {"request_delete_range": {**jobs, "range_end": "jobs/a"}}],
+        )
         call("Put", key="jobs/next")
         events, unfinished = {0: [], 1: []}, None
         while not all((b"jobs/next", 0) in seen for seen in events.values()):
@@ -185,10 +192,14 @@ class SmallBudget(EtcdTest):
             def read(**keys):
                 return {"request_range": {name: encode(key) for name, key in keys.items()}}
 
-            return {"success": [read(key="absent"), {"request_txn": {"success": [read(**first(2)), read(key="big/02")]}}]}
+            return {
+                "success": [read(key="absent"), {"request_txn": {"success": [read(**first(2)), read(key="big/02")]}}]
+            }
 
         nested = self.grpc().call("Txn", **request(str)).responses[1].response_txn
-        self.assertEqual([[kv.value for kv in one.response_range.kvs] for one in nested.responses], [[VALUE] * 2, [VALUE]])
+        self.assertEqual(
+            [[kv.value for kv in one.response_range.kvs] for one in nested.responses], [[VALUE] * 2, [VALUE]]
+        )
         status, _, body = self.gateway().request("/v3/kv/txn", json.dumps(request(b64)).encode())
         results = [one["response_range"] for one in json.loads(body)["responses"][1]["response_txn"]["responses"]]
         self.assertEqual((status, [one["count"] for one in results]), (200, ["2", "1"]))

@@ -11,12 +11,13 @@ FAILURES = "Unknown|FailedPrecondition|ResourceExhausted|Internal|Unavailable|Da
 # Other people's alerts and dashboards use these, so none may be removed or changed.
 TYPES = {
     "gauge": "etcd_server_has_leader etcd_server_is_leader etcd_server_proposals_committed_total etcd_server_proposals_pending "
-             "etcd_server_proposals_applied_total etcd_mvcc_db_total_size_in_bytes process_resident_memory_bytes",
+    "etcd_server_proposals_applied_total etcd_mvcc_db_total_size_in_bytes process_resident_memory_bytes",
     "counter": "etcd_server_leader_changes_seen_total etcd_server_proposals_failed_total etcd_network_peer_sent_bytes_total "
-               "etcd_network_peer_received_bytes_total etcd_network_peer_sent_failures_total grpc_server_started_total "
-               "grpc_server_handled_total etcd_network_client_grpc_received_bytes_total "
-               "etcd_network_client_grpc_sent_bytes_total",
-    "histogram": "etcd_disk_wal_fsync_duration_seconds etcd_network_peer_round_trip_time_seconds grpc_server_handling_seconds"}
+    "etcd_network_peer_received_bytes_total etcd_network_peer_sent_failures_total grpc_server_started_total "
+    "grpc_server_handled_total etcd_network_client_grpc_received_bytes_total "
+    "etcd_network_client_grpc_sent_bytes_total",
+    "histogram": "etcd_disk_wal_fsync_duration_seconds etcd_network_peer_round_trip_time_seconds grpc_server_handling_seconds",
+}
 
 
 def total(page, name, labels=""):
@@ -28,7 +29,9 @@ def total(page, name, labels=""):
 
 class MetricsTest(EtcdTest):
     def scrape(self, node=None, **options):
-        status, _, body = self.gateway(node, **options).request("/metrics", headers={"Host": "any.example"}, method="GET")
+        status, _, body = self.gateway(node, **options).request(
+            "/metrics", headers={"Host": "any.example"}, method="GET"
+        )
         self.assertEqual(status, 200, body)
         return body.decode()
 
@@ -46,8 +49,10 @@ class ThreeNodes(MetricsTest):
         client.call("Range", key="a")
         self.grpc_error(12, client.stream("/made.Up/Method").finish)
         page = self.scrape(leader)
-        self.assertEqual([name for kind, names in TYPES.items() for name in names.split()
-                          if f"# TYPE {name} {kind}\n" not in page], [])
+        self.assertEqual(
+            [name for kind, names in TYPES.items() for name in names.split() if f"# TYPE {name} {kind}\n" not in page],
+            [],
+        )
         self.assertNotRegex(page, "quota_backend|made.Up")
         self.assertIn('{grpc_code="OK",grpc_method="Put",grpc_service="etcdserverpb.KV",grpc_type="unary"} 1\n', page)
         for name in "client_grpc_received", "client_grpc_sent", "peer_sent":
@@ -67,7 +72,9 @@ class ThreeNodes(MetricsTest):
             self.await_total(survivor, 0, "etcd_server_has_leader")
             self.assertRaises(GrpcError, self.grpc(survivor).call, "Put", {"grpc-timeout": "100m"}, key="a")
             for name in "etcd_network_peer_sent_failures_total", "etcd_server_proposals_failed_total":
-                wait_until(lambda: total(self.scrape(survivor), name) > total(before, name), 30, f"{name} does not rise")
+                wait_until(
+                    lambda: total(self.scrape(survivor), name) > total(before, name), 30, f"{name} does not rise"
+                )
             for node in others:
                 node.start()
             self.cluster.wait_ready()

@@ -29,9 +29,20 @@ class RangeStream(EtcdTest):
         client = self.grpc()
         old = self.fill(client, "k/", 1200, "old")
         self.fill(client, "k/", 2000, "new")
-        for fields in (KEYS, {**KEYS, "limit": 1}, {**KEYS, "limit": 500}, {**KEYS, "limit": 700}, {**KEYS, "limit": 2000},
-                       {**KEYS, "revision": old}, {**KEYS, "count_only": True}, {**KEYS, "keys_only": True, "serializable": True},
-                       {**KEYS, "sort_order": "ASCEND"}, {"key": "k/00007"}, {"key": "absent"}, {"key": "z", "range_end": "a"}):
+        for fields in (
+            KEYS,
+            {**KEYS, "limit": 1},
+            {**KEYS, "limit": 500},
+            {**KEYS, "limit": 700},
+            {**KEYS, "limit": 2000},
+            {**KEYS, "revision": old},
+            {**KEYS, "count_only": True},
+            {**KEYS, "keys_only": True, "serializable": True},
+            {**KEYS, "sort_order": "ASCEND"},
+            {"key": "k/00007"},
+            {"key": "absent"},
+            {"key": "z", "range_end": "a"},
+        ):
             with self.subTest(fields):
                 expected, parts = client.call("Range", **fields), chunks(client.start("RangeStream", **fields))
                 self.assertEqual([pair for part in parts for pair in part.kvs], expected.kvs)
@@ -51,8 +62,10 @@ class RangeStream(EtcdTest):
                 with self.subTest(request):
                     parts = chunks(client.start("RangeStream", **request))
                     check_range_chunks(request, parts)
-                    self.assertEqual((sum(len(part.kvs) for part in parts), parts[-1].count, parts[-1].more),
-                                     (min(limit, count), count, limit < count))
+                    self.assertEqual(
+                        (sum(len(part.kvs) for part in parts), parts[-1].count, parts[-1].more),
+                        (min(limit, count), count, limit < count),
+                    )
 
     def test_a_slow_reader_sees_one_revision(self):
         client, keys = self.grpc(), {"key": "big/", "range_end": "big0"}
@@ -78,8 +91,12 @@ class RangeStream(EtcdTest):
 
     def test_errors(self):
         client = self.grpc()
-        for code, fields in ((UNIMPLEMENTED, {"sort_order": "DESCEND"}), (UNIMPLEMENTED, {"min_mod_revision": 1}),
-                             (OUT_OF_RANGE, {"revision": 1 << 50}), (INVALID_ARGUMENT, {"key": ""})):
+        for code, fields in (
+            (UNIMPLEMENTED, {"sort_order": "DESCEND"}),
+            (UNIMPLEMENTED, {"min_mod_revision": 1}),
+            (OUT_OF_RANGE, {"revision": 1 << 50}),
+            (INVALID_ARGUMENT, {"key": ""}),
+        ):
             self.grpc_error(code, client.call, "RangeStream", **KEYS | fields)
         self.grpc_error(INVALID_ARGUMENT, self.fill, client, "k/", 2001, "")
 
@@ -118,6 +135,7 @@ class IdleStore(EtcdTest):
             before = client.call("Range", key="a").header.revision
             time.sleep(3)
             return client.call("Range", key="a").header.revision == before
+
         client.call("Put", key="a")
         wait_until(stays, 30, "the revision of an idle store rises")
         lease = client.call("LeaseGrant", TTL=600).ID

@@ -19,12 +19,19 @@ def urls(client, linearizable=False):
 
 
 def threads(node):
-    return [path.read_text(encoding="ascii").strip() for path in pathlib.Path(f"/proc/{node.process.pid}/task").glob("*/comm")]
+    return [
+        path.read_text(encoding="ascii").strip()
+        for path in pathlib.Path(f"/proc/{node.process.pid}/task").glob("*/comm")
+    ]
 
 
 class Flags(unittest.TestCase):
     def test_settings_without_the_port_cause_a_warning(self):
-        for flag, value in ("--etcd-serializable", "bounded:1s"), ("--etcd-token-ttl", "1h"), ("--max-etcd-connections", "5"):
+        for flag, value in (
+            ("--etcd-serializable", "bounded:1s"),
+            ("--etcd-token-ttl", "1h"),
+            ("--max-etcd-connections", "5"),
+        ):
             with self.subTest(flag):
                 command = [BIN / "quorated", "--dev", "--print-config", flag, value]
                 done = subprocess.run(command, capture_output=True, text=True, check=True)
@@ -33,22 +40,27 @@ class Flags(unittest.TestCase):
                 self.assertEqual(done.stderr, "")
 
     def test_wrong_values_are_explained(self):
-        for flags, message in (("--etcd-addr http://a:1", "remove http://"),
-                               ("--advertise-etcd-addr a:1", "requires --etcd-addr"),
-                               ("--etcd-addr a:1 --advertise-etcd-addr 0.0.0.0:1", "wildcard"),
-                               ("--etcd-addr a:1 --advertise-etcd-addr unix://a:1", "unknown scheme"),
-                               ("--etcd-version 3.5", "such as 3.6.14"),
-                               ("--etcd-version 3.5.30-x", "such as 3.6.14"),
-                               ("--etcd-tls-authority a", "requires --etcd-tls-certificate"),
-                               ("--etcd-tls-certificate a", "requires --etcd-tls-key"),
-                               ("--etcd-tls-certificate a --etcd-tls-key b", "requires --etcd-addr"),
-                               ("--etcd-addr a:1 --etcd-tls-certificate a --etcd-tls-key b --tls-clients certified "
-                                "--tls-authority a --tls-certificate a --tls-key a", "requires --etcd-tls-authority"),
-                               ("--listen-client-urls=http://a:1", "use --etcd-addr"),
-                               ("-heartbeat-interval 100", "unknown flag -heartbeat-interval; use --heartbeat"),
-                               ("--experimental-initial-corrupt-check", "use --verify-interval"),
-                               ("--etcd-serializable as-of:7", "not eventual, strong or bounded"),
-                               ("--etcd-serializable bounded:soon", "soon")):
+        for flags, message in (
+            ("--etcd-addr http://a:1", "remove http://"),
+            ("--advertise-etcd-addr a:1", "requires --etcd-addr"),
+            ("--etcd-addr a:1 --advertise-etcd-addr 0.0.0.0:1", "wildcard"),
+            ("--etcd-addr a:1 --advertise-etcd-addr unix://a:1", "unknown scheme"),
+            ("--etcd-version 3.5", "such as 3.6.14"),
+            ("--etcd-version 3.5.30-x", "such as 3.6.14"),
+            ("--etcd-tls-authority a", "requires --etcd-tls-certificate"),
+            ("--etcd-tls-certificate a", "requires --etcd-tls-key"),
+            ("--etcd-tls-certificate a --etcd-tls-key b", "requires --etcd-addr"),
+            (
+                "--etcd-addr a:1 --etcd-tls-certificate a --etcd-tls-key b --tls-clients certified "
+                "--tls-authority a --tls-certificate a --tls-key a",
+                "requires --etcd-tls-authority",
+            ),
+            ("--listen-client-urls=http://a:1", "use --etcd-addr"),
+            ("-heartbeat-interval 100", "unknown flag -heartbeat-interval; use --heartbeat"),
+            ("--experimental-initial-corrupt-check", "use --verify-interval"),
+            ("--etcd-serializable as-of:7", "not eventual, strong or bounded"),
+            ("--etcd-serializable bounded:soon", "soon"),
+        ):
             with self.subTest(flags):
                 command = [BIN / "quorated", "--dev", "--print-config", *flags.split()]
                 done = subprocess.run(command, capture_output=True, text=True)
@@ -56,18 +68,32 @@ class Flags(unittest.TestCase):
                 self.assertIn(message, done.stderr)
 
     def test_variables_of_etcd_get_a_hint(self):
-        command = ["env", "ETCD_KEY_FILE=a", "ETCD_SERVICE_HOST=b", "ETCD_=c", BIN / "quorated", "--dev", "--print-config"]
+        command = [
+            "env",
+            "ETCD_KEY_FILE=a",
+            "ETCD_SERVICE_HOST=b",
+            "ETCD_=c",
+            BIN / "quorated",
+            "--dev",
+            "--print-config",
+        ]
         done = subprocess.run(command, capture_output=True, text=True, check=True)
         self.assertEqual(done.stderr, "quorated: etcd's variable ETCD_KEY_FILE is ignored; use --etcd-tls-key\n")
 
     def test_dev_mode_serves_its_first_call(self):
         ports = dict(zip(("client", "peer", "http", "etcd"), free_ports(4)))
         flags = [f"--{name}-addr=127.0.0.1:{port}" for name, port in ports.items()]
-        node = spawn([*DIE_WITH_PARENT, BIN / "quorated", "--dev", *flags],
-                     stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True)
+        node = spawn(
+            [*DIE_WITH_PARENT, BIN / "quorated", "--dev", *flags],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.DEVNULL,
+            text=True,
+        )
         with node:
             try:
-                self.assertIn(f"http://127.0.0.1:{ports['etcd']}", next(line for line in node.stdout if "etcdctl" in line))
+                self.assertIn(
+                    f"http://127.0.0.1:{ports['etcd']}", next(line for line in node.stdout if "etcdctl" in line)
+                )
                 client = GrpcClient(("127.0.0.1", ports["etcd"]))
                 self.addCleanup(client.close)
                 self.assertGreater(client.call("Put", key="a", value="b").header.revision, 0)
@@ -76,7 +102,7 @@ class Flags(unittest.TestCase):
         self.assertEqual(node.returncode, 0)
 
     def test_a_wildcard_address_counts_as_exposure(self):
-        port, = free_ports(1)
+        (port,) = free_ports(1)
         cluster = Cluster(1, flags=("--etcd-addr", f"0.0.0.0:{port}"))
         self.addCleanup(cluster.stop)
         done = subprocess.run(cluster[1].command("--bootstrap"), capture_output=True, text=True, timeout=60)
@@ -107,8 +133,10 @@ class ThreeNodes(EtcdTest):
             self.assertEqual(urls(client, linearizable=True), self.expected_urls())
             native = node.status()
             status = client.call("Status")
-            self.assertEqual((status.version, status.header.member_id, status.header.cluster_id),
-                             ("3.6.14", node.id, int(native["cluster_id"], 16)))
+            self.assertEqual(
+                (status.version, status.header.member_id, status.header.cluster_id),
+                ("3.6.14", node.id, int(native["cluster_id"], 16)),
+            )
             self.assertGreaterEqual(status.header.raft_term, native["term"])
             self.assertGreaterEqual(status.raftAppliedIndex, native["applied"])
             self.assertGreater(status.dbSize, 0)
@@ -126,15 +154,20 @@ class ThreeNodes(EtcdTest):
                 adding.kill()
         members = client.call("MemberList").members
         self.cluster.administer("member", "remove", "9")
-        self.assertEqual([(member.name, member.isLearner) for member in members],
-                         [("node1", False), ("node2", False), ("node3", False), ("", True)])
+        self.assertEqual(
+            [(member.name, member.isLearner) for member in members],
+            [("node1", False), ("node2", False), ("node3", False), ("", True)],
+        )
         self.assertEqual((members[3].peerURLs, members[3].clientURLs), ([f"http://{address}"], []))
 
     def test_only_the_leader_moves_the_leadership(self):
         leader = self.cluster.leader()
         follower = self.cluster[leader.id % 3 + 1]
-        for node, target, message in ((follower, follower.id, "not leader"), (leader, 0, "bad leader transferee"),
-                                      (leader, 2**64 - 1, "bad leader transferee")):
+        for node, target, message in (
+            (follower, follower.id, "not leader"),
+            (leader, 0, "bad leader transferee"),
+            (leader, 2**64 - 1, "bad leader transferee"),
+        ):
             error = self.grpc_error(FAILED_PRECONDITION, self.grpc(node).call, "MoveLeader", targetID=target)
             self.assertEqual(error.message, f"etcdserver: {message}")
         self.grpc(leader).call("MoveLeader", targetID=follower.id)
@@ -142,7 +175,11 @@ class ThreeNodes(EtcdTest):
 
     def test_metrics(self):
         client = self.grpc()
-        names = {name for path in OPS.glob("*/quorate.*") for name in re.findall(r"quorate_etcd_\w+", path.read_text("utf-8"))}
+        names = {
+            name
+            for path in OPS.glob("*/quorate.*")
+            for name in re.findall(r"quorate_etcd_\w+", path.read_text("utf-8"))
+        }
         self.assertGreater(len(names), 5)
         page = self.cluster[1].http("/metrics", timeout=30)[1]
         self.assertEqual([name for name in names if not re.search(rf"(?m)^{name}[ {{]", page)], [])
@@ -153,14 +190,20 @@ class ThreeNodes(EtcdTest):
         watch.send(create_request={"key": "a"})
         watch.receive(30)
         page = self.cluster[1].http("/metrics", timeout=30)[1]
-        for line in ('calls_total{method="KV/Put",code="OK"} 1', 'calls_total{method="KV/Put",code="INVALID_ARGUMENT"} 1',
-                     'call_duration_seconds_count{method="KV/Put"} 2', "watches 1"):
+        for line in (
+            'calls_total{method="KV/Put",code="OK"} 1',
+            'calls_total{method="KV/Put",code="INVALID_ARGUMENT"} 1',
+            'call_duration_seconds_count{method="KV/Put"} 2',
+            "watches 1",
+        ):
             self.assertIn(f"quorate_etcd_{line}\n", page)
 
     def test_restarts(self):
         one, two, three = self.cluster
         saved = one.data_dir / "ETCD_URLS"
-        wait_until(lambda: saved.exists() and saved.read_text("ascii").count("http://") == 3, 30, "the URLs are not saved")
+        wait_until(
+            lambda: saved.exists() and saved.read_text("ascii").count("http://") == 3, 30, "the URLs are not saved"
+        )
         for node in (two, three):
             node.kill()
         self.restart(one)
@@ -171,12 +214,17 @@ class ThreeNodes(EtcdTest):
         port, three.etcd_port = three.etcd_port, None
         self.restart(three)
         client = self.grpc(one)
-        wait_until(lambda: urls(client) == {1: [f"http://{one.etcd_endpoint}"], 2: ["https://kv.example:443"], 3: []}, 30,
-                   lambda: urls(client))
+        wait_until(
+            lambda: urls(client) == {1: [f"http://{one.etcd_endpoint}"], 2: ["https://kv.example:443"], 3: []},
+            30,
+            lambda: urls(client),
+        )
         self.assertNotIn("quorate_etcd_", three.http("/metrics", timeout=30)[1])
         self.assertEqual([any("etcd" in name for name in threads(node)) for node in (one, three)], [True, False])
 
-        self.assertEqual(wait_until(lambda: client.call("Alarm").alarms, 30, "no alarm"), [{"memberID": 2, "alarm": "NOSPACE"}])
+        self.assertEqual(
+            wait_until(lambda: client.call("Alarm").alarms, 30, "no alarm"), [{"memberID": 2, "alarm": "NOSPACE"}]
+        )
         self.assertIn("memberID:2 alarm:NOSPACE ", client.call("Status").errors)
         self.grpc_error(FAILED_PRECONDITION, client.call, "Alarm", action="DEACTIVATE", memberID=2, alarm="NOSPACE")
         self.grpc_error(UNIMPLEMENTED, client.call, "Alarm", action="ACTIVATE", memberID=1, alarm="NOSPACE")

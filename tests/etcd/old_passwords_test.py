@@ -23,8 +23,9 @@ class OldPasswords(EtcdTest):
         cls.cluster.restrict()
 
     def new_password(self, user):
-        code, out, error = self.cluster.quorate("user", "set", user, "--roles", "clients", "--new-secret",
-                                                env={**os.environ, **self.cluster.operator})
+        code, out, error = self.cluster.quorate(
+            "user", "set", user, "--roles", "clients", "--new-secret", env={**os.environ, **self.cluster.operator}
+        )
         self.assertEqual(code, 0, error)
         return out.decode().strip()
 
@@ -39,10 +40,13 @@ class OldPasswords(EtcdTest):
                     header_bytes = wire.FRAME.unpack(reply.read(wire.FRAME.size))[-1]
                     return SCHEMA.decode("HelloReply", reply.read(header_bytes)).error is None
         if port == "http":
-            connection = http.client.HTTPSConnection(node.host, node.http_port, timeout=30,
-                                                     context=self.tls_context("client", "http/1.1"))
+            connection = http.client.HTTPSConnection(
+                node.host, node.http_port, timeout=30, context=self.tls_context("client", "http/1.1")
+            )
             self.addCleanup(connection.close)
-            connection.request("GET", "/v1/keys/absent", headers={"Authorization": "Basic " + b64(f"{user}:{password}")})
+            connection.request(
+                "GET", "/v1/keys/absent", headers={"Authorization": "Basic " + b64(f"{user}:{password}")}
+            )
             return connection.getresponse().status == 404
         try:
             return bool(self.grpc().call("Authenticate", name=user, password=password).token)
@@ -77,7 +81,9 @@ class OldPasswords(EtcdTest):
             self.new_password(user)
         client = self.grpc()
         names = ["target1", "target2"] * 20 + [f"invented{number}" for number in range(20)]
-        flood = [client.start("Authenticate", name=name, password=f"guess{number}") for number, name in enumerate(names)]
+        flood = [
+            client.start("Authenticate", name=name, password=f"guess{number}") for number, name in enumerate(names)
+        ]
         self.assertTrue(client.call("Authenticate", name="bystander", password=password).token)
         for call in flood:
             self.assertRaises(GrpcError, call.result)

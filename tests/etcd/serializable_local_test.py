@@ -30,8 +30,11 @@ def reads_of(key):
         yield "Txn", {"success": operations}, lambda reply: sum(one.response_range.count for one in reply.responses)
     for compare in exists, exists | {"range_end": key + "~"}:
         yield "Txn", {"compare": [compare], "success": [other]}, lambda reply: int(reply.succeeded)
-    yield ("Txn", {"compare": [exists | {"key": "h/absent"}], "failure": [get(key)]},
-           lambda reply: reply.responses[0].response_range.count)
+    yield (
+        "Txn",
+        {"compare": [exists | {"key": "h/absent"}], "failure": [get(key)]},
+        lambda reply: reply.responses[0].response_range.count,
+    )
 
 
 class GlobalPrefixes(EtcdTest):
@@ -57,7 +60,9 @@ class GlobalPrefixes(EtcdTest):
         return self.call("Range", key="g/absent", serializable=True)
 
     def paths(self):
-        found = re.findall(r'quorate_reads_total{level="strong-local",path="(.+)"} (\d+)', self.follower.http("/metrics")[1])
+        found = re.findall(
+            r'quorate_reads_total{level="strong-local",path="(.+)"} (\d+)', self.follower.http("/metrics")[1]
+        )
         return Counter({path: int(count) for path, count in found})
 
     def is_local(self, action):
@@ -74,7 +79,9 @@ class SerializableLocal(GlobalPrefixes):
         self.call("Put", key="g/flag")
         self.read()  # waits until the node has applied the write
         for method, fields, count in reads_of("g/flag"):
-            self.assertTrue(self.is_local(lambda: self.assertEqual(count(self.call(method, **fields)), 1)), (method, fields))
+            self.assertTrue(
+                self.is_local(lambda: self.assertEqual(count(self.call(method, **fields)), 1)), (method, fields)
+            )
         key = b64encode(b"g/flag").decode()
         self.assertTrue(self.is_local(lambda: self.gateway(self.follower).call("kv/range", key=key, serializable=True)))
         self.assertFalse(self.is_local(lambda: self.call("Range", key="g/flag")))
@@ -125,7 +132,9 @@ class SerializableLocal(GlobalPrefixes):
         self.assertEqual([self.is_local(self.read) for _ in range(3)], [False, True, True])
 
     def test_a_node_that_is_cut_off_stays_alive_but_serves_nothing_stale(self):
-        self.cluster.network.partition([self.follower.id], [node.id for node in self.cluster if node is not self.follower])
+        self.cluster.network.partition(
+            [self.follower.id], [node.id for node in self.cluster if node is not self.follower]
+        )
         self.write("Put", key="g/missed")
         for method, fields, _ in reads_of("g/missed"):
             self.grpc_error(UNAVAILABLE, self.call, method, {"grpc-timeout": "400m"}, **fields)
@@ -140,8 +149,14 @@ class WithAccessControl(GlobalPrefixes):
 
     def test_local_reads_need_a_current_permission(self):
         self.cluster.certify("--clients", "reader")
-        for words in ("role set root --admin", "user set operator --roles root", "user set client --roles root",
-                      "role set part --grant read:g/open/ --grant read:h/", "user set reader --roles part", "access on"):
+        for words in (
+            "role set root --admin",
+            "user set operator --roles root",
+            "user set client --roles root",
+            "role set part --grant read:g/open/ --grant read:h/",
+            "user set reader --roles part",
+            "access on",
+        ):
             self.administer(words)
         self.write("Txn", success=[{"request_put": {"key": key}} for key in ("g/open/flag", "g/secret")])
         self.call("Range", key="g/secret")  # waits until the node has applied the write

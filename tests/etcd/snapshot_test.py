@@ -20,7 +20,9 @@ ALL = {"key": b"\0", "range_end": b"\0"}
 
 
 def fields(records):
-    return sorted((one.key, hash(one.value), one.create_revision, one.mod_revision, one.version, one.lease) for one in records)
+    return sorted(
+        (one.key, hash(one.value), one.create_revision, one.mod_revision, one.version, one.lease) for one in records
+    )
 
 
 def watch(client, revision):
@@ -48,7 +50,9 @@ class SnapshotTest(EtcdTest):
 
     def etcdutl(self, *words):
         program = "etcdutl" if shutil.which("etcdutl") else "etcdctl"
-        done = subprocess.run([program, "snapshot", *words], capture_output=True, text=True, timeout=60, cwd=self.directory)
+        done = subprocess.run(
+            [program, "snapshot", *words], capture_output=True, text=True, timeout=60, cwd=self.directory
+        )
         self.assertEqual(done.returncode, 0, done.stderr)
         return done.stdout
 
@@ -65,8 +69,11 @@ class SnapshotTest(EtcdTest):
         self.addCleanup(etcd.kill)
 
         def is_ready():
-            with contextlib.suppress(OSError, GrpcError), contextlib.closing(GrpcClient(("127.0.0.1", ports[0]))) as probe:
+            with contextlib.suppress(OSError, GrpcError), contextlib.closing(
+                GrpcClient(("127.0.0.1", ports[0]))
+            ) as probe:
                 return probe.call("/grpc.health.v1.Health/Check") is not None
+
         wait_until(is_ready, 30, "etcd does not start")
         connection = GrpcClient(("127.0.0.1", ports[0]))
         self.addCleanup(connection.close)
@@ -112,20 +119,36 @@ class ThreeNodes(SnapshotTest):
             self.call("Put", key="gone")
             revision, snapshot = self.call("DeleteRange", key="gone").header.revision, self.snapshot()
             return snapshot.revision == revision and snapshot
+
         snapshot = wait_until(attempt, 30, "no snapshot directly follows the deletion")
         self.assertEqual(list(snapshot.keys(deleted=True)), [b"gone"])
-        self.assertEqual([event.kv.key for event in watch(self.restore(snapshot), snapshot.revision).receive().events], [b"gone"])
+        self.assertEqual(
+            [event.kv.key for event in watch(self.restore(snapshot), snapshot.revision).receive().events], [b"gone"]
+        )
 
     def test_etcd_continues_from_a_snapshot(self):
         lease = self.call("LeaseGrant", TTL=600).ID
         for batch in range(12):
-            self.call("Txn", success=[{"request_put": {"key": f"{number}/{batch % 10}", "value": "v" * 30 * number,
-                                                       "lease": lease * (number % 2)}} for number in range(100)])
+            self.call(
+                "Txn",
+                success=[
+                    {
+                        "request_put": {
+                            "key": f"{number}/{batch % 10}",
+                            "value": "v" * 30 * number,
+                            "lease": lease * (number % 2),
+                        }
+                    }
+                    for number in range(100)
+                ],
+            )
         self.call("LeaseGrant", TTL=600)
         snapshot = self.snapshot()
         etcd = self.restore(snapshot)
         listed = etcd.call("Range", **ALL)
-        self.assertEqual((listed.header.revision, fields(listed.kvs)), (snapshot.revision, fields(self.call("Range", **ALL).kvs)))
+        self.assertEqual(
+            (listed.header.revision, fields(listed.kvs)), (snapshot.revision, fields(self.call("Range", **ALL).kvs))
+        )
         self.assertEqual(watch(etcd, snapshot.revision - 1).receive().compact_revision, snapshot.revision)
         resumed = watch(etcd, snapshot.revision)
         etcd.call("Put", key="0/0")
@@ -149,6 +172,7 @@ class ThreeNodes(SnapshotTest):
             hashes = {self.grpc(node).call(method, **request).hash for node in self.cluster}
             self.assertEqual(len(hashes), 1)
             return hashes.pop()
+
         revision = self.call("Put", key="a", value="1").header.revision
         keys, everything = agreed("HashKV"), agreed("Hash")
         self.call("LeaseGrant", TTL=600)
@@ -170,6 +194,7 @@ class ThreeNodes(SnapshotTest):
                 with contextlib.suppress(FileNotFoundError):  # The node has closed it since the listing.
                     count += "etcd-snapshot.tmp (deleted)" in os.readlink(link)
             return count
+
         self.fill_two_runs()
         stalled = [self.grpc().start("Snapshot") for _ in range(2)]
         for stream in stalled:
@@ -207,6 +232,7 @@ class Degraded(SnapshotTest):
                 self.snapshot(node, {"quorate-read": "eventual"})
             except (GrpcError, OSError) as failure:
                 return getattr(failure, "code", 0) == RESOURCE_EXHAUSTED and "disk space" in failure.message
+
         wait_until(is_rejected, 30, "a node without space takes a snapshot")
 
 
@@ -217,8 +243,17 @@ class Users(SnapshotTest):
     def setUpClass(cls):
         super().setUpClass()
         cls.cluster.certify("--clients", "anna")
-        cls.cluster.administer("role", "set", "shop", "--grant", "read,write,watch:etcd//shop/", "--grant", "read,watch:other/",
-                               "--grant", "read:etcd/unwatched/")
+        cls.cluster.administer(
+            "role",
+            "set",
+            "shop",
+            "--grant",
+            "read,write,watch:etcd//shop/",
+            "--grant",
+            "read,watch:other/",
+            "--grant",
+            "read:etcd/unwatched/",
+        )
         cls.cluster.administer("user", "set", "anna", "--roles", "shop", "--new-secret")
         cls.cluster.restrict()
 
@@ -231,10 +266,14 @@ class Users(SnapshotTest):
         administrator.call("UserAdd", name="bob", password="secret")
         administrator.call("UserGrantRole", user="bob", role="shop")
         snapshot = Snapshot(receive_blobs(administrator.start("Snapshot")))
-        users = {user.name: (user.password[:2], user.options.no_password) for user in snapshot.messages("authUsers", "User")}
-        self.assertEqual((users[b"anna"], users[b"bob"]), ((b"", False), (b"$2", False)))  # Anna can get a new password.
+        users = {
+            user.name: (user.password[:2], user.options.no_password) for user in snapshot.messages("authUsers", "User")
+        }
+        self.assertEqual(
+            (users[b"anna"], users[b"bob"]), ((b"", False), (b"$2", False))
+        )  # Anna can get a new password.
         self.assertEqual(users[b"operator"], (b"", True))
-        shop, = (role for role in snapshot.messages("authRoles", "Role") if role.name == b"shop")
+        (shop,) = (role for role in snapshot.messages("authRoles", "Role") if role.name == b"shop")
         self.assertEqual([(one.key, one.range_end) for one in shop.permissions], [(b"/shop/", b"/shop0")])
         self.assertEqual(snapshot.buckets["auth"][b"authEnabled"], b"\1")
         etcd = self.restore(snapshot)

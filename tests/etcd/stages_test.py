@@ -89,6 +89,7 @@ class FullLane(StagesTest):
     def check_port(self, put):
         def staged():
             return sum(total(node, STAGE_SECONDS, operation="put") for node in self.cluster)
+
         before, waited_before = staged(), waited(self.follower)
         with ThreadPoolExecutor(CALLS) as pool:
             started = [pool.submit(self.check_call, put, 30_000, True) for _ in range(CALLS)]
@@ -104,8 +105,12 @@ class FullLane(StagesTest):
         self.assertGreater(slowest["stages_us"]["gateway"], 400_000)
         self.assertRegex(self.expect(OK, "trace", slowest["request_id"]).decode(), r"whole call(.|\n)*\n  gateway ")
         self.assertEqual(waited(self.leader), 0)
-        wait_until(lambda: {"gateway.put", "gateway", "server.put", "global"} <= {
-            span.name for span in list(self.collector.spans) if span.trace == slowest["trace_id"]}, 20, self.cluster.logs)
+        wait_until(
+            lambda: {"gateway.put", "gateway", "server.put", "global"}
+            <= {span.name for span in list(self.collector.spans) if span.trace == slowest["trace_id"]},
+            20,
+            self.cluster.logs,
+        )
 
     def test_http(self):
         self.check_port(self.put_http)
@@ -119,11 +124,14 @@ class FullLane(StagesTest):
     def test_the_planned_wait_of_a_global_write_does_not_make_it_slow(self):
         def slow():
             return sum(total(node, "quorate_slow_requests_total") for node in self.cluster)
+
         before, staged = slow(), total(self.leader, STAGE_SECONDS, operation="put", stage="global")
         began = time.monotonic()
         self.expect(OK, "put", "flags/b", "v")
         seen = time.monotonic() - began
-        self.assertAlmostEqual(total(self.leader, STAGE_SECONDS, operation="put", stage="global") - staged, seen, delta=TOLERANCE)
+        self.assertAlmostEqual(
+            total(self.leader, STAGE_SECONDS, operation="put", stage="global") - staged, seen, delta=TOLERANCE
+        )
         self.check_call(self.put_http, 30_000, True)
         self.assertEqual(slow(), before)
         self.assertGreaterEqual(total(self.leader, "quorate_long_global_waits_total"), 2)

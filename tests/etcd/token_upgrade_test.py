@@ -21,7 +21,9 @@ class TokenUpgrade(EtcdTest):
         cls.certs = cls.cluster.secure()
         cls.enterClassContext(cls.cluster).wait_ready()
         cls.cluster.enable_history("")
-        cls.password = cls.cluster.quorate("user", "set", "an.na", "--roles", "clients", "--new-secret")[1].decode().strip()
+        cls.password = (
+            cls.cluster.quorate("user", "set", "an.na", "--roles", "clients", "--new-secret")[1].decode().strip()
+        )
         cls.cluster.restrict()
 
     def token(self, node):
@@ -36,7 +38,9 @@ class TokenUpgrade(EtcdTest):
         old.terminate()
         old.binary = BIN / "quorated"
         old.start()
-        wait_until(lambda: all((node.says("feature_version") or 0) >= 14 for node in self.cluster), 30, self.cluster.logs)
+        wait_until(
+            lambda: all((node.says("feature_version") or 0) >= 14 for node in self.cluster), 30, self.cluster.logs
+        )
         signed = self.token(old)
         old.terminate()  # The token outlasts its issuer.
         for node in self.cluster.running():

@@ -59,8 +59,16 @@ class Plaintext(EtcdTest):
         connection = self.grpc().connection
         start = [(":method", "GET"), (":scheme", "http"), (":authority", "localhost")]
         path = (":path", "/version")
-        for rest in ([], [path, path], [("a", "b"), path], [(":path", "/a b")], [path, (":status", "200")],
-                     [path, ("a", "b\ntoken\nc")], [path, ("a\nb", "c")], [path, ("", "c")]):
+        for rest in (
+            [],
+            [path, path],
+            [("a", "b"), path],
+            [(":path", "/a b")],
+            [path, (":status", "200")],
+            [path, ("a", "b\ntoken\nc")],
+            [path, ("a\nb", "c")],
+            [path, ("", "c")],
+        ):
             with self.subTest(rest):
                 stream = connection.open(start + rest)
                 version = open_json(connection, "/v3/maintenance/status", {})
@@ -101,8 +109,10 @@ class Plaintext(EtcdTest):
     def test_chunked_body_after_100_continue(self):
         connection = self.connect()
         replies = connection.makefile("rb")
-        connection.sendall(b"POST /v3/maintenance/status HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\n"
-                           b"Transfer-Encoding: chunked\r\n\r\n")
+        connection.sendall(
+            b"POST /v3/maintenance/status HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\n"
+            b"Transfer-Encoding: chunked\r\n\r\n"
+        )
         self.assertEqual(replies.readline() + replies.readline(), b"HTTP/1.1 100 Continue\r\n\r\n")
         connection.sendall(b"1\r\n{\r\n1\r\n}\r\n0\r\n\r\n")
         self.assertEqual(replies.readline(), b"HTTP/1.1 200 OK\r\n")
@@ -125,8 +135,10 @@ class Plaintext(EtcdTest):
         watch.receive()
         request = {"name": b64("door"), "lease": waiter}
         old, new = self.http(), self.grpc()
-        for start, leave in ((lambda: old.request("POST", "/v3/lock/lock", json.dumps(request)), old.close),
-                             (lambda: open_json(new.connection, "/v3/lock/lock", request), new.close)):
+        for start, leave in (
+            (lambda: old.request("POST", "/v3/lock/lock", json.dumps(request)), old.close),
+            (lambda: open_json(new.connection, "/v3/lock/lock", request), new.close),
+        ):
             start()
             self.assertEqual(watch.receive().events[0].kv.lease, waiter)
             leave()
@@ -202,8 +214,15 @@ class Tls(EtcdTest):
     def test_plaintext_is_rejected(self):
         connection = Connection(self.cluster[1].etcd_address, None, 30, 1 << 20)
         self.addCleanup(connection.socket.close)
-        stream = connection.open({":method": "POST", ":scheme": "http", ":authority": "a", ":path": "/etcdserverpb.KV/Range",
-                                  "content-type": "application/grpc"}.items())
+        stream = connection.open(
+            {
+                ":method": "POST",
+                ":scheme": "http",
+                ":authority": "a",
+                ":path": "/etcdserverpb.KV/Range",
+                "content-type": "application/grpc",
+            }.items()
+        )
         connection.wait(lambda: stream.ended, 30)
         self.assertEqual(stream.headers["grpc-status"], str(UNAUTHENTICATED))
 

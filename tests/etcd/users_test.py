@@ -51,7 +51,9 @@ class Users(EtcdTest):
         return self.operate("user", "set", name, "--roles", "shop", "--new-secret", *options)
 
     def token(self, name, password):
-        return {"token": self.grpc(user=None).call("Authenticate", {"token": "old"}, name=name, password=password).token}
+        return {
+            "token": self.grpc(user=None).call("Authenticate", {"token": "old"}, name=name, password=password).token
+        }
 
     def fails(self, expected, function, *arguments, **fields):
         error = self.grpc_error(expected[0], function, *arguments, **fields)
@@ -82,7 +84,9 @@ class Users(EtcdTest):
         self.fails(DENIED, client.call, "Range", key="\0", range_end="\0")
 
         for authorization in (token["token"], "Basic " + b64(f"anna:{password}")):
-            reply = self.gateway(user=None).request("/v3/kv/put", {"key": b64("/shop/b")}, {"Authorization": authorization})
+            reply = self.gateway(user=None).request(
+                "/v3/kv/put", {"key": b64("/shop/b")}, {"Authorization": authorization}
+            )
             self.assertEqual(reply[0], 200, reply)
         self.assertEqual(self.etcdctl("--user", f"anna:{password}", "del", "/shop/b", user=None), "1\n")
 
@@ -111,7 +115,9 @@ class Users(EtcdTest):
         renamed = token["token"].replace(b64("bert"), b64("operator"))
         for foreign in renamed, "abcdefghijklmnop.12", "eyJhbGciOiJSUzI1NiJ9.eyJ1c2VybmFtZSI6ImJlcnQifQ.c2ln", "lol":
             self.fails(INVALID_TOKEN, client.call, "Range", {"token": foreign}, key="a")
-            self.assertEqual(self.gateway(user=None).request("/v3/kv/range", {"key": "YQ=="}, {"Authorization": foreign})[0], 401)
+            self.assertEqual(
+                self.gateway(user=None).request("/v3/kv/range", {"key": "YQ=="}, {"Authorization": foreign})[0], 401
+            )
             self.assertTrue(client.call("MemberList", {"token": foreign}).members)
         password = self.set_user("bert")
         self.fails(INVALID_TOKEN, client.call, "Put", token, key="/shop/c")
@@ -125,18 +131,26 @@ class Users(EtcdTest):
         watch = self.grpc(user=None, metadata=stale).stream("Watch")
         for _ in range(2):
             watch.send(create_request=SHOP)
-            self.assertEqual(watch.receive().cancel_reason, f"rpc error: code = Unauthenticated desc = {INVALID_TOKEN[1]}")
+            self.assertEqual(
+                watch.receive().cancel_reason, f"rpc error: code = Unauthenticated desc = {INVALID_TOKEN[1]}"
+            )
         node = self.cluster[1]
-        connection = http.client.HTTPSConnection(*node.etcd_address, timeout=30, context=self.tls_context(None, "http/1.1"))
+        connection = http.client.HTTPSConnection(
+            *node.etcd_address, timeout=30, context=self.tls_context(None, "http/1.1")
+        )
         self.addCleanup(connection.close)
-        connection.request("POST", "/v3/watch", '{"create_request": {"key": "YQ=="}}', {"Authorization": stale["token"]})
+        connection.request(
+            "POST", "/v3/watch", '{"create_request": {"key": "YQ=="}}', {"Authorization": stale["token"]}
+        )
         self.assertRegex(connection.getresponse().read().decode(), '(?s)cancel_reason.*"grpc_code":16')
 
     def test_wrong_passwords_lock_the_user_out(self):
         password = self.set_user("carl")
         for name, wrong in (("operator", ""), ("*", "x"), ("", ""), ("nobody", "x"), ("nobody", "x" * 300)):
             self.fails(WRONG_PASSWORD, self.token, name, wrong)
-        self.fails(WRONG_PASSWORD, self.grpc(user=None).call, "Range", {"authorization": "Basic " + b64("carl:x")}, key="a")
+        self.fails(
+            WRONG_PASSWORD, self.grpc(user=None).call, "Range", {"authorization": "Basic " + b64("carl:x")}, key="a"
+        )
         client = self.grpc(user=None)
         guesses = []
 
@@ -144,6 +158,7 @@ class Users(EtcdTest):
             guess = f"guess{len(guesses)}"
             guesses.append(self.grpc_error(WRONG_PASSWORD[0], client.call, "Authenticate", name="carl", password=guess))
             return "failed authentication attempts" in guesses[-1].metadata["quorate-error"]
+
         wait_until(is_locked_out, 60, self.cluster.logs)
         self.assertGreaterEqual(len(guesses), 10)  # Each of them counted once.
         self.assertNotIn(password, self.cluster.logs())
@@ -191,6 +206,7 @@ class Users(EtcdTest):
             except GrpcError as error:
                 self.assertIn(error.code, (4, 8, 14))  # the deadline passed while the request waited
             return re.search(r'quorate_refusals_total\{reason="OVERLOADED"} [1-9]', self.cluster[1].http("/metrics")[1])
+
         wait_until(is_over_the_limit, 30, self.cluster.logs)
 
 

@@ -17,6 +17,7 @@ def under(prefix):
 
 def put(client, key, value="v"):
     """Repeats the put while the cluster has no leader, and returns its revision."""
+
     def attempt():
         try:
             return client.call("Put", key=key, value=value).header.revision
@@ -24,6 +25,7 @@ def put(client, key, value="v"):
             if error.code != 14:
                 raise
             return 0
+
     return wait_until(attempt, 30, lambda: f"no put of {key} succeeded")
 
 
@@ -74,7 +76,7 @@ class Watches(WatchTest):
         while not responses[-1].canceled:
             responses.append(stream.receive())
         seen = revisions(responses)
-        self.assertEqual(seen, written[:len(seen)])
+        self.assertEqual(seen, written[: len(seen)])
         self.assertEqual(responses[-1].compact_revision, written[-1])
 
         below = self.watch(writer, start_revision=written[-1] - 1, **under("compacted/")).receive()
@@ -86,6 +88,7 @@ class Watches(WatchTest):
     def test_many_watches_are_counted_and_released(self):
         def counted():
             return int(re.search(r"^quorate_etcd_watches (\d+)", self.cluster[3].http("/metrics")[1], re.M)[1])
+
         client = self.grpc(self.cluster[3])
         stream = client.stream("Watch")
         for number in range(300):
@@ -131,8 +134,10 @@ class Permissions(WatchTest):
         stream = self.grpc(user="anna").stream("Watch")
         for prefix in ("a/", "b/", "c/", "a/"):
             stream.send(create_request=under(prefix))
-        self.assertEqual([stream.receive().cancel_reason for _ in range(4)],
-                         ["", "", DENIED, "user anna has reached the quota of 2 watches on this node"])
+        self.assertEqual(
+            [stream.receive().cancel_reason for _ in range(4)],
+            ["", "", DENIED, "user anna has reached the quota of 2 watches on this node"],
+        )
 
         self.cluster.administer("role", "set", "shop", "--grant", "watch:a/")
         writer = self.grpc()

@@ -34,8 +34,9 @@ def worker_with(*replies, reported=None, node=1):
     driver = mock.MagicMock(plan=SimpleNamespace(control="", seed=1, read="strong", nemeses=[]))
     worker = Worker(driver, [SimpleNamespace(id=node)], None, reported or Reported(), "test")
     worker.connect = mock.Mock()
-    worker.connect().start().result.side_effect = [message("RangeResponse", one) if isinstance(one, int) else one
-                                                   for one in replies]
+    worker.connect().start().result.side_effect = [
+        message("RangeResponse", one) if isinstance(one, int) else one for one in replies
+    ]
     return worker
 
 
@@ -80,6 +81,7 @@ class Model(unittest.TestCase):
     def test_reads(self):
         def failed(revision, result):
             return self.failed(calls=[checker.Call(0, "range", ALL | {"limit": 2}, revision, result, False)])
+
         self.assertEqual(failed(10, ([A, B], 3, True)), [])
         for result in (([A, B], 2, True), ([A, B], 3, False), ([A, C], 3, True), ([PUT.record, B], 3, True)):
             self.assertEqual(failed(10, result), ["etcd-model"], result)
@@ -87,11 +89,20 @@ class Model(unittest.TestCase):
 
     def test_transactions(self):
         def failed(below, events):
-            request = {"compare": [ALL | {"target": "MOD", "result": "LESS", "mod_revision": below}],
-                       "success": [{"request_put": PUT_REQUEST}], "failure": []}
+            request = {
+                "compare": [ALL | {"target": "MOD", "result": "LESS", "mod_revision": below}],
+                "success": [{"request_put": PUT_REQUEST}],
+                "failure": [],
+            }
             return self.failed(events, calls=[checker.Call(0, "txn", request, 11, (True, [None]), True)])
+
         self.assertEqual(failed(5, [PUT]), [])
-        for case in ((4, [PUT]), (5, []), (5, [PUT, deletion(C, 11)]), (5, [Event("PUT", PUT.record._replace(version=1))])):
+        for case in (
+            (4, [PUT]),
+            (5, []),
+            (5, [PUT, deletion(C, 11)]),
+            (5, [Event("PUT", PUT.record._replace(version=1))]),
+        ):
             self.assertEqual(failed(*case), ["etcd-model"], case)
 
     def test_every_change_needs_a_cause(self):
@@ -108,6 +119,7 @@ class Model(unittest.TestCase):
     def test_watch_responses(self):
         def failed(events, after=10, **options):
             return self.failed(pages=[checker.Page(0, ALL | options, after, 15, events)])
+
         put, delete = self.EVENTS
         self.assertEqual(failed([put, delete]) + failed([delete], 11) + failed([put], filters=["NODELETE"]), [])
         for events in ([], [put], [delete], [delete, put], [put, put, delete], [put._replace(previous=B), delete]):
@@ -133,17 +145,31 @@ class Streams(unittest.TestCase):
             pass
         for revision, fields in ((created, {"created": True}), *responses):
             stream.handle(message("WatchResponse", revision, **{"watch_id": 1, **fields}))
-        return [row["name"] for row in (worker.reported.tally.row(), compaction.tally.row()) if row["valid"] is not True]
+        return [
+            row["name"] for row in (worker.reported.tally.row(), compaction.tally.row()) if row["valid"] is not True
+        ]
 
     def test_fragments_form_one_page(self):
-        self.assertEqual(self.failed((1200, {"events": [self.OVERWRITE], "fragment": True}), (1200, {"events": [self.CREATION]}),
-                                     (1300, {"watch_id": ALL_WATCHES})), [])
-        self.assertEqual([(page.after, page.through, len(page.events)) for page in self.pages], [(899, 1200, 2), (1200, 1300, 0)])
+        self.assertEqual(
+            self.failed(
+                (1200, {"events": [self.OVERWRITE], "fragment": True}),
+                (1200, {"events": [self.CREATION]}),
+                (1300, {"watch_id": ALL_WATCHES}),
+            ),
+            [],
+        )
+        self.assertEqual(
+            [(page.after, page.through, len(page.events)) for page in self.pages], [(899, 1200, 2), (1200, 1300, 0)]
+        )
 
     def test_stale_responses(self):
         self.assertEqual(self.failed(created=999), ["etcd-order"])
-        for responses in ([(999, {"watch_id": ALL_WATCHES})], [(898, {})], [(1200, {"events": [self.CREATION]}), (1199, {})],
-                          [(1000, {"canceled": True}), (1200, {"events": [self.CREATION]})]):
+        for responses in (
+            [(999, {"watch_id": ALL_WATCHES})],
+            [(898, {})],
+            [(1200, {"events": [self.CREATION]}), (1199, {})],
+            [(1000, {"canceled": True}), (1200, {"events": [self.CREATION]})],
+        ):
             self.assertEqual(self.failed(*responses), ["etcd-order"], responses)
 
     def test_only_a_compaction_excuses_missing_events_or_previous_values(self):
@@ -158,7 +184,12 @@ class Streams(unittest.TestCase):
 
     def test_only_the_retention_removes_the_floor(self):
         gone = GrpcError(OUT_OF_RANGE, "compacted", {})
-        for floor, seconds, read, valid in ((25, 1, 30, True), (25, 1, gone, False), (25, 9, gone, True), (15, 1, gone, True)):
+        for floor, seconds, read, valid in (
+            (25, 1, 30, True),
+            (25, 1, gone, False),
+            (25, 9, gone, True),
+            (15, 1, gone, True),
+        ):
             worker, compaction = worker_with(20, gone, 30, gone, read), Compaction()
             for now, revision in ((0, 10), (seconds * 1_000_000, floor)):
                 worker.driver.now_us.return_value = now

@@ -31,7 +31,7 @@ def attributes(fields, number):
     """Each value is one of: 1 text, 2 flag, 3 integer."""
     found = {}
     for one in map(decode, fields.get(number, [])):
-        (kind, (value,)), = decode(first(one, 2, b"")).items()
+        ((kind, (value,)),) = decode(first(one, 2, b"")).items()
         found[first(one, 1).decode()] = value.decode() if kind == 1 else bool(value) if kind == 2 else value
     return found
 
@@ -42,9 +42,18 @@ def spans_of(body):
         resource = attributes(decode(first(from_resource, 1, b"")), 1)
         for from_scope in map(decode, from_resource.get(2, [])):
             for span in map(decode, from_scope.get(2, [])):
-                yield Span(first(span, 1).hex(), first(span, 2).hex(), first(span, 4, b"").hex(), first(span, 5).decode(),
-                           KINDS[first(span, 6)], first(span, 7), first(span, 8), attributes(span, 9),
-                           first(decode(first(span, 15, b"")), 3) == 2, resource)
+                yield Span(
+                    first(span, 1).hex(),
+                    first(span, 2).hex(),
+                    first(span, 4, b"").hex(),
+                    first(span, 5).decode(),
+                    KINDS[first(span, 6)],
+                    first(span, 7),
+                    first(span, 8),
+                    attributes(span, 9),
+                    first(decode(first(span, 15, b"")), 3) == 2,
+                    resource,
+                )
 
 
 class Collector:

@@ -23,7 +23,7 @@ def load(cluster: Cluster) -> None:
     leader = cluster.leader()
     with wire.Connection(leader.address, timeout=PATIENCE, tls=leader.tls) as client:
         for at in range(0, len(puts), 100):
-            reply = client.write(wire.transaction_command(then=puts[at:at + 100]), PATIENCE * 1000)
+            reply = client.write(wire.transaction_command(then=puts[at : at + 100]), PATIENCE * 1000)
             assert reply.ok, reply
     for node in cluster:
         cluster.administer("--node", node.id, "get", DAMAGED)
@@ -48,7 +48,9 @@ def damage(node: Node, key: str = DAMAGED) -> None:
 
 def stop_applying(cluster: Cluster) -> None:
     """Commits an entry that no node can apply. Each must have been damaged."""
+
     def stopped() -> bool:
         cluster.quorate("--deadline", "1s", "append", DAMAGED, "!")
         return all("corrupt" in node.http("/readyz")[1] for node in cluster)
+
     wait_until(stopped, PATIENCE, cluster.logs)

@@ -27,8 +27,12 @@ class Lab:
 
     def __init__(self, *options):
         self.directory = tempfile.TemporaryDirectory(prefix="quorate-lab-")
-        self.process = subprocess.Popen([sys.executable, ROOT / "jepsen" / "run", "lab", "--no-browser", "--port", "0", *options],
-                                        stdout=subprocess.PIPE, text=True, env={**os.environ, "TMPDIR": self.directory.name})
+        self.process = subprocess.Popen(
+            [sys.executable, ROOT / "jepsen" / "run", "lab", "--no-browser", "--port", "0", *options],
+            stdout=subprocess.PIPE,
+            text=True,
+            env={**os.environ, "TMPDIR": self.directory.name},
+        )
         self.address = self.process.stdout.readline().split()[0]
         with urllib.request.urlopen(self.address, timeout=PATIENCE) as page:
             self.token = re.search(r'name="token" content="([^"]+)"', page.read().decode())[1]
@@ -126,20 +130,24 @@ def press(page, name):
 
 def box(page, selector):
     """Left, top, width, height."""
-    return page.run(f"(({{ x, y, width, height }}) => [x, y, width, height])"
-                    f"(document.querySelector('{selector}').getBoundingClientRect())")
+    return page.run(
+        f"(({{ x, y, width, height }}) => [x, y, width, height])"
+        f"(document.querySelector('{selector}').getBoundingClientRect())"
+    )
 
 
 def mark(page):
     """The middle of the first thing on the axis that is red: the mark of a broken promise."""
-    return page.run("""(() => {
+    return page.run(
+        """(() => {
       const axis = document.getElementById('axis'), pen = axis.getContext('2d'), { left, top } = axis.getBoundingClientRect();
       const { data, width } = pen.getImageData(0, 0, axis.width, axis.height), red = [];
       for (let i = 0; i < data.length; i += 4) if (data[i] > 180 && data[i + 1] < 60 && data[i + 2] < 30) red.push(i / 4);
       const first = Math.min(...red.map((i) => i % width)), one = red.filter((i) => i % width < first + 14);
       const middle = (of) => one.map(of).reduce((sum, value) => sum + value, 0) / one.length;
       return [left + middle((i) => i % width), top + middle((i) => Math.floor(i / width))];
-    })()""")
+    })()"""
+    )
 
 
 def card(page, level):

@@ -13,8 +13,13 @@ class Process:
 
     def __init__(self, test, *arguments, env=None):
         self.files = [test.enterContext(tempfile.NamedTemporaryFile()) for _ in range(2)]
-        self.process = subprocess.Popen([BIN / "quorate", "--endpoints", test.cluster.endpoints(), *arguments], env=env,
-                                        stdin=subprocess.PIPE, stdout=self.files[0], stderr=self.files[1])
+        self.process = subprocess.Popen(
+            [BIN / "quorate", "--endpoints", test.cluster.endpoints(), *arguments],
+            env=env,
+            stdin=subprocess.PIPE,
+            stdout=self.files[0],
+            stderr=self.files[1],
+        )
         test.addCleanup(self.process.wait)
         test.addCleanup(self.process.stdin.close)
         test.addCleanup(self.process.kill)

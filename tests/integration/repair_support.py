@@ -66,6 +66,7 @@ class CorruptionTest(ClusterTest):
         def reported() -> set[int]:
             findings = map(json.loads, self.quorate("--json", "doctor")[1].splitlines())
             return {one["nodes"][0] for one in findings if one.get("finding") == "DATABASE CORRUPT"}
+
         wait_until(lambda: reported() == {node.id for node in nodes}, 30, self.cluster.logs)
         for node in nodes:
             self.assertIn("\nquorate_database_corrupt 1\n", node.http("/metrics")[1])

@@ -17,8 +17,12 @@ needs_faketime = unittest.skipUnless(shutil.which("faketime"), "SKIPPED: needs f
 
 def issue_expiring(certs, days_left, *arguments):
     """Issues or renews one-year certificates in the past."""
-    subprocess.run(["faketime", "-f", f"-{365 - days_left}d", BIN / "quorate", "certs", "create", certs, "--renew", *arguments],
-                   check=True, stdout=subprocess.DEVNULL, timeout=30)
+    subprocess.run(
+        ["faketime", "-f", f"-{365 - days_left}d", BIN / "quorate", "certs", "create", certs, "--renew", *arguments],
+        check=True,
+        stdout=subprocess.DEVNULL,
+        timeout=30,
+    )
 
 
 class SecureCluster(unittest.TestCase):
@@ -45,8 +49,7 @@ class SecureCluster(unittest.TestCase):
         context = ssl.create_default_context(cafile=self.certs / "authority.crt")
         context.load_cert_chain(self.certs / f"{who}.crt", self.certs / f"{who}.key")
         node = self.cluster[1]
-        connection = http.client.HTTPSConnection(
-            node.host, node.http_port, timeout=30, context=context)
+        connection = http.client.HTTPSConnection(node.host, node.http_port, timeout=30, context=context)
         try:
             connection.request(method, path, body, headers or {})
             reply = connection.getresponse()

@@ -39,5 +39,6 @@ def read(cluster, key):
         except (Lost, NotSent):
             return None
         return reply if reply.ok else None
+
     reply = wait_until(ask, 20, "no strong read")
     return reply.value if reply.found else None

@@ -12,10 +12,14 @@ def log_line(target, seconds):
 
 class Progress(ProjectTest):
     def setUp(self):
-        self.create("a/small.cc a/large.cc", """
+        self.create(
+            "a/small.cc a/large.cc",
+            """
             file(GLOB unused CONFIGURE_DEPENDS a/*.cc)
             quorate_library(small a/small.cc)
-            quorate_library(large a/large.cc)""", prefix="quorate progress ")
+            quorate_library(large a/large.cc)""",
+            prefix="quorate progress ",
+        )
         (self.source / "a/small.cc").write_text("// a line\n" * 200_000)
         (self.source / "a/large.cc").write_text("// a line\n" * 600_000)
 
@@ -23,7 +27,9 @@ class Progress(ProjectTest):
         (self.build / ".ninja_log").write_text(f"# ninja log v5\n{earlier_log}{log}")
         script = """source tools/scripts/build_progress.sh
             directory=$1 jobs=1 plan=$(planned_steps "$1") earlier_log=$2 describe_build "$3" '[1/4] Linking'"""
-        return subprocess.check_output(["bash", "-euc", script, "", self.build, earlier_log, str(elapsed)], cwd=ROOT, text=True)
+        return subprocess.check_output(
+            ["bash", "-euc", script, "", self.build, earlier_log, str(elapsed)], cwd=ROOT, text=True
+        )
 
     def test_the_estimate_follows_the_sizes_and_the_speed_of_the_machine(self):
         self.assertEqual(self.describe(200, log_line("small", 200)), "[1/4] about 10 min left\n")
@@ -36,7 +42,16 @@ class Progress(ProjectTest):
         self.assertEqual(self.describe(0, earlier_log=log_line("large", 1)), "[1/4] about 13 min left\n")
 
     def test_a_running_compiler_is_named(self):
-        command = ["sh", "-c", "echo; read line", "c++", "-include", "CMakeFiles/pch.dir/a.h", "-o", "CMakeFiles/large.dir/a.o"]
+        command = [
+            "sh",
+            "-c",
+            "echo; read line",
+            "c++",
+            "-include",
+            "CMakeFiles/pch.dir/a.h",
+            "-o",
+            "CMakeFiles/large.dir/a.o",
+        ]
         with subprocess.Popen(command, cwd=self.build, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as compiler:
             compiler.stdout.readline()
             self.assertRegex(self.describe(0), r"left, compiling large\n")

@@ -17,7 +17,9 @@ def command_for(output):
         for name in "ccache", "c++":
             Path(directory, name).write_text(f'#!/bin/sh\necho {name} "$@"\n')
             Path(directory, name).chmod(0o755)
-        return subprocess.check_output([ROOT / "cmake/ccache", ROOT, "c++", "-o", output], env={"PATH": directory}, text=True)
+        return subprocess.check_output(
+            [ROOT / "cmake/ccache", ROOT, "c++", "-o", output], env={"PATH": directory}, text=True
+        )
 
 
 class Launcher(unittest.TestCase):
@@ -33,7 +35,18 @@ class Launcher(unittest.TestCase):
             with tempfile.TemporaryDirectory() as directory:
                 header = Path(directory, "a.h")
                 header.write_text(f"const char* file = __FILE__;\n{text}\n")
-                command = ["c++", "-MD", "-MT", f"{header}.gch", "-MF", f"{header}.d", "-o", f"{header}.gch", "-c", header]
+                command = [
+                    "c++",
+                    "-MD",
+                    "-MT",
+                    f"{header}.gch",
+                    "-MF",
+                    f"{header}.d",
+                    "-o",
+                    f"{header}.gch",
+                    "-c",
+                    header,
+                ]
                 subprocess.run([ROOT / "cmake/ccache", directory, *command], check=True)
                 return Path(f"{header}.gch.sum").read_text()
 
@@ -56,11 +69,15 @@ class Clones(ProjectTest):
         os.environ.pop("CCACHE_DISABLE", None)
 
     def build_clone(self, text, as_ci=False, **more):
-        self.create("a/one.cc", f"""
+        self.create(
+            "a/one.cc",
+            f"""
             include("{ROOT}/cmake/Toolchain.cmake")
             include("{ROOT}/cmake/Launchers.cmake")
             quorate_library(library a/one.cc)
-            target_precompile_headers(library PRIVATE <cstddef>)""", **more)
+            target_precompile_headers(library PRIVATE <cstddef>)""",
+            **more,
+        )
         (self.source / "a/one.cc").write_text(text)
         self.configure(f"-DQUORATE_WERROR={as_ci}", f"-DQUORATE_LARGE_HEAP={as_ci}").check_returncode()
         self.log.write_text("")

@@ -17,7 +17,8 @@ class ProjectTest(unittest.TestCase):
         for name in files.split():
             (self.source / name).parent.mkdir(exist_ok=True)
             (self.source / name).touch()
-        (self.source / "CMakeLists.txt").write_text(f"""
+        (self.source / "CMakeLists.txt").write_text(
+            f"""
             cmake_minimum_required(VERSION 3.25)
             project(sample CXX)
             enable_testing()
@@ -25,8 +26,11 @@ class ProjectTest(unittest.TestCase):
             include("{ROOT}/cmake/Targets.cmake")
             include("{ROOT}/cmake/RareCode.cmake")
             include("{ROOT}/tests/registration.cmake")
-            {commands}""")
-        subprocess.run(["cmake", "-G", "Ninja", "-S", self.source, "-B", self.build], check=True, stdout=subprocess.DEVNULL)
+            {commands}"""
+        )
+        subprocess.run(
+            ["cmake", "-G", "Ninja", "-S", self.source, "-B", self.build], check=True, stdout=subprocess.DEVNULL
+        )
 
     def configure(self, *settings):
         return subprocess.run(["cmake", *settings, self.build], capture_output=True, text=True)

@@ -41,13 +41,48 @@ MAY_USE = {
     "src/http_api": {MEMORY, FORMAT, DIAGNOSIS, "client", COMMON},
     ETCD_ACCESS: {"base", FORMAT, "client", COMMON, WIRE, TLS},
     "src/etcd_format": {"base", COMMON},
-    "src/etcd_api": {"base", "src/etcd_format", ETCD_ACCESS, MEMORY, "src/http_api", FORMAT, "client", COMMON, WIRE, TLS},
-    "src/server": {"base", ETCD_ACCESS, MEMORY, FLAGS, FORMAT, "raft", *STORAGE, "src/node", "src/http_api", "src/etcd_api",
-                   COMMON, WIRE, TLS},
+    "src/etcd_api": {
+        "base",
+        "src/etcd_format",
+        ETCD_ACCESS,
+        MEMORY,
+        "src/http_api",
+        FORMAT,
+        "client",
+        COMMON,
+        WIRE,
+        TLS,
+    },
+    "src/server": {
+        "base",
+        ETCD_ACCESS,
+        MEMORY,
+        FLAGS,
+        FORMAT,
+        "raft",
+        *STORAGE,
+        "src/node",
+        "src/http_api",
+        "src/etcd_api",
+        COMMON,
+        WIRE,
+        TLS,
+    },
     "tools": {"base", FLAGS, "storage/files", "client", FORMAT, DIAGNOSIS, COMMON, TLS},
     "tools/bench/peers": {"tools", "src/etcd_api", COMMON},
-    "tools/convert": {"base", FLAGS, FORMAT, "storage/files", "storage/state", "src/etcd_access", "src/etcd_format", "tools",
-                      "client", COMMON, WIRE},
+    "tools/convert": {
+        "base",
+        FLAGS,
+        FORMAT,
+        "storage/files",
+        "storage/state",
+        "src/etcd_access",
+        "src/etcd_format",
+        "tools",
+        "client",
+        COMMON,
+        WIRE,
+    },
     "tools/inspect": {"base", FLAGS, "raft", *STORAGE, "src/node", "tools", COMMON, WIRE},
     "tools/app_test": {"tools", FLAGS, FORMAT, "client", COMMON, WIRE, "src/etcd_api"},
     "tools/proxy": {"base", COMMON, WIRE},
@@ -65,7 +100,7 @@ LAYERS = {
     "src/http_api": "message health|parsing|sharing . console",
     "src/etcd_api": "proto rpc auth|cluster|gateway|kv|lease|snapshot watch concurrency .",
     "src/server": "proto protocol|util net scheduler|sessions|watch auth|global peer leader_transfer|metrics tracing rpc "
-                  "reads|writes clients service config status startup http http2 etcd lifecycle .",
+    "reads|writes clients service config status startup http http2 etcd lifecycle .",
     "tools": "common .|auth|backup|bench|cluster|doctor|import|kv|trace|verify export",
     "jepsen/check": "history formats linearizability report invariants|isolation .",
     "jepsen/simulator": "world library|launcher",
@@ -104,14 +139,19 @@ def may_include(source, included):
 
 
 def forbidden_includes(root):
-    return [f"{file} includes {included}" for file in source_files(root)
-            for included in re.findall(r'^#include ["<]([^">]+)[">]', (root / file).read_text("utf-8"), re.MULTILINE)
-            if not may_include(str(file), included)]
+    return [
+        f"{file} includes {included}"
+        for file in source_files(root)
+        for included in re.findall(r'^#include ["<]([^">]+)[">]', (root / file).read_text("utf-8"), re.MULTILINE)
+        if not may_include(str(file), included)
+    ]
 
 
 def oversized_folders(root):
     """A folder of tests/unit is one program that covers many source folders, so it has no limit."""
-    counts = collections.Counter(str(file.parent) for file in source_files(root) if not file.is_relative_to("tests/unit"))
+    counts = collections.Counter(
+        str(file.parent) for file in source_files(root) if not file.is_relative_to("tests/unit")
+    )
     return {folder: count for folder, count in counts.items() if count > MAX_SOURCES_PER_FOLDER}
 
 
@@ -147,7 +187,9 @@ class InjectedViolations(unittest.TestCase):
 
     def test_a_higher_subfolder(self):
         self.write("client/retry/retry_policy.cc", "client/net/connection.h", "quorate/result.h")
-        self.assertEqual(forbidden_includes(self.root), ["client/retry/retry_policy.cc includes client/net/connection.h"])
+        self.assertEqual(
+            forbidden_includes(self.root), ["client/retry/retry_policy.cc includes client/net/connection.h"]
+        )
 
     def test_a_subfolder_of_the_same_layer(self):
         self.write("tools/kv/get.cc", "tools/bench/load.h", "tools/common/output.h")

@@ -33,8 +33,12 @@ class Exemptions(unittest.TestCase):
 class MissingLinter(unittest.TestCase):
     def test_fails_only_if_linters_are_required(self):
         for required in (0, 1):
-            with (mock.patch.dict(os.environ, QUORATE_REQUIRE_LINTERS=str(required)), mock.patch("sys.argv", ["lint.py"]),
-                  mock.patch("lint.CHECKS", {"/missing/linter": None}), contextlib.redirect_stdout(io.StringIO())):
+            with (
+                mock.patch.dict(os.environ, QUORATE_REQUIRE_LINTERS=str(required)),
+                mock.patch("sys.argv", ["lint.py"]),
+                mock.patch("lint.CHECKS", {"/missing/linter": None}),
+                contextlib.redirect_stdout(io.StringIO()),
+            ):
                 self.assertEqual(lint.main(), required)
 
 
@@ -58,8 +62,12 @@ class Project(LintTest):
 
 class Controls(Project):
     def git(self, *words):
-        subprocess.run(["git", "-c", "user.name=test", "-c", "user.email=test@example.org", *words], cwd=self.root, check=True,
-                       capture_output=True)
+        subprocess.run(
+            ["git", "-c", "user.name=test", "-c", "user.email=test@example.org", *words],
+            cwd=self.root,
+            check=True,
+            capture_output=True,
+        )
 
     def test_only_new_files(self):
         self.git("init")
@@ -79,6 +87,11 @@ class Controls(Project):
         self.assertEqual(lint.check_format(self.root, [self.write("good.cc", "int a = 1;\n")]), "")
         self.assertIn("bad.cc:1", lint.check_format(self.root, [self.write("bad.cc", "int  a=1;\n")]))
 
+    def test_bad_python_format(self):
+        self.need("black")
+        self.assertEqual(lint.check_python_format(self.root, [self.write("good.py", f'a = ["{"x" * 112}"]\n')]), "")
+        self.assertIn("bad.py", lint.check_python_format(self.root, [self.write("bad.py", f'a = ["{"x" * 113}"]\n')]))
+
     def test_bad_python(self):
         self.need("flake8")
         self.assertEqual(lint.check_python(self.root, [self.write("good.py", "import os\n\nprint(os.name)\n")]), "")
@@ -87,7 +100,9 @@ class Controls(Project):
     def test_bad_types(self):
         self.need("mypy")
         self.assertEqual(lint.check_types(self.root, [self.write("good.py", "def f() -> int:\n    return 1\n")]), "")
-        self.assertIn("bad.py:2", lint.check_types(self.root, [self.write("bad.py", "def f() -> int:\n    return 'a'\n")]))
+        self.assertIn(
+            "bad.py:2", lint.check_types(self.root, [self.write("bad.py", "def f() -> int:\n    return 'a'\n")])
+        )
         self.assertIn("bad.py:1", lint.check_types(self.root, [self.write("bad.py", "def f(a):\n    return a\n")]))
 
     def test_bad_shell(self):
@@ -99,7 +114,9 @@ class Controls(Project):
     def test_bad_javascript(self):
         self.need(lint.ESLINT)
         names = ("page/main.js", "jepsen/report/page/main.js", "tests/judge.js")
-        self.assertEqual(lint.check_javascript(self.root, [self.write(name, "console.log(1);\n") for name in names]), "")
+        self.assertEqual(
+            lint.check_javascript(self.root, [self.write(name, "console.log(1);\n") for name in names]), ""
+        )
         found = lint.check_javascript(self.root, [self.write(name, "console.log(misspelled);\n") for name in names])
         self.assertEqual(found.count("no-undef"), len(names))
 
@@ -108,12 +125,15 @@ class Controls(Project):
         good = self.write("good.cc", '#include "old.h"\nint* Nothing() { return nullptr; }\n')
         bad = self.write("bad.cc", '#include "bad.h"\nint* Nothing() { return 0; }\n')
         old, header = (self.write(name, "inline int* Null() { return 0; }\n") for name in ("old.h", "bad.h"))
-        commands = [{"directory": str(self.root), "file": str(self.root / file), "command": f"c++ -I. -std=c++20 -c {file}"}
-                    for file in (good, bad)]
+        commands = [
+            {"directory": str(self.root), "file": str(self.root / file), "command": f"c++ -I. -std=c++20 -c {file}"}
+            for file in (good, bad)
+        ]
         self.write("compile_commands.json", json.dumps(commands))
 
         def check(*files):
             return lint.check_code(self.root, list(files), build=self.root)
+
         self.assertEqual(check(good), "")
         found = check(bad, header)
         self.assertIn("bad.cc:2", found)
@@ -127,8 +147,10 @@ class Controls(Project):
         text = '#include "mutex.h"\nquorate::Mutex guard;\nint count QUORATE_GUARDED_BY(guard);\nvoid Add() {{ {} ++count; }}\n'
         good = self.write("good.cc", text.format("const quorate::MutexLock lock(guard);"))
         bad = self.write("bad.cc", text.format(""))
-        commands = [{"directory": str(self.root), "file": str(self.root / file), "command": f"c++ -std=c++20 -c {file}"}
-                    for file in (good, bad)]
+        commands = [
+            {"directory": str(self.root), "file": str(self.root / file), "command": f"c++ -std=c++20 -c {file}"}
+            for file in (good, bad)
+        ]
         self.write("compile_commands.json", json.dumps(commands))
         self.assertEqual(lint.check_code(self.root, [good], build=self.root), "")
         self.assertIn("requires holding mutex 'guard'", lint.check_code(self.root, [bad], build=self.root))
@@ -141,8 +163,11 @@ class UnityBuild(Project):
         super().setUp()
         self.need(lint_tidy.CLANG_TIDY)
         self.files = [
-            self.write("lib/a.cc", '#include "near.h"\n#include <system.h>\n#include "wire.pb.h"\n'), self.write("lib/b.cc", ""),
-            self.write("lib/near.h", "#include <public.h>\n"), self.write("include/public.h", "")]
+            self.write("lib/a.cc", '#include "near.h"\n#include <system.h>\n#include "wire.pb.h"\n'),
+            self.write("lib/b.cc", ""),
+            self.write("lib/near.h", "#include <public.h>\n"),
+            self.write("include/public.h", ""),
+        ]
         self.write("build/generated/wire.pb.h", "")
         self.write("../system/system.h", "#  include <detail.h>\n")
         self.write("../system/detail.h", "")
@@ -150,12 +175,34 @@ class UnityBuild(Project):
         self.assert_reads("a.cc", "b.cc")
 
     def configure(self, *flags):
-        unity = self.write("build/Unity/unity_0_cxx.cxx", "".join(f'#include "{self.root}/lib/{name}.cc"\n' for name in "ab"))
-        words = ["c++", "-std=c++20", f"-I{self.root}/include", "-isystem", f"{self.root}/build/generated",
-                 "-isystem", f"{self.home}/system", f'-DDATA="{self.root}/data"', *flags, "-c"]
-        self.write("build/compile_commands.json", json.dumps([
-            {"directory": str(self.root), "file": str(self.root / file), "command": shlex.join([*words, str(file)])}
-            for file in ("lib/a.cc", unity)]))
+        unity = self.write(
+            "build/Unity/unity_0_cxx.cxx", "".join(f'#include "{self.root}/lib/{name}.cc"\n' for name in "ab")
+        )
+        words = [
+            "c++",
+            "-std=c++20",
+            f"-I{self.root}/include",
+            "-isystem",
+            f"{self.root}/build/generated",
+            "-isystem",
+            f"{self.home}/system",
+            f'-DDATA="{self.root}/data"',
+            *flags,
+            "-c",
+        ]
+        self.write(
+            "build/compile_commands.json",
+            json.dumps(
+                [
+                    {
+                        "directory": str(self.root),
+                        "file": str(self.root / file),
+                        "command": shlex.join([*words, str(file)]),
+                    }
+                    for file in ("lib/a.cc", unity)
+                ]
+            ),
+        )
 
     def check(self):
         return lint.check_code(self.root, self.files, build=self.root / "build")
@@ -202,7 +249,9 @@ class UnityBuild(Project):
         self.assertIn("modernize-use-nullptr", self.check())
 
     def test_only_relevant_flags_are_in_the_key(self):
-        ignored = "-Werror -O0 -U_FORTIFY_SOURCE -g0 -fno-tree-pre --param ggc-min-heapsize=9 -include cmake_pch.hxx".split()
+        ignored = (
+            "-Werror -O0 -U_FORTIFY_SOURCE -g0 -fno-tree-pre --param ggc-min-heapsize=9 -include cmake_pch.hxx".split()
+        )
         self.configure(*ignored)
         self.assert_reads()
         for flag in ("-DNAME", "-UNAME", "-std=c++17", "-Iother"):
@@ -225,6 +274,7 @@ class UnityBuild(Project):
         def fix(*_):
             self.write("lib/b.cc", "")
             return ""
+
         self.write("lib/b.cc", "int* Null() { return 0; }\n")
         with mock.patch("lint_tidy.run_tidy", fix):
             self.check()
@@ -251,7 +301,9 @@ class UnityBuild(Project):
         self.assertIn("0 of 1 units done (1 of 2 files were cached)", output.getvalue())
 
     def test_use_after_move(self):
-        self.write("lib/b.cc", "#include <string>\nauto Twice(std::string a) { auto b = std::move(a); return a + b; }\n")
+        self.write(
+            "lib/b.cc", "#include <string>\nauto Twice(std::string a) { auto b = std::move(a); return a + b; }\n"
+        )
         self.assertIn("bugprone-use-after-move", self.check())
 
     def test_redundant_initializers_are_reported_only_in_constructors(self):

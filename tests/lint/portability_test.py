@@ -8,28 +8,38 @@ from pathlib import Path
 CLIENT = Path(__file__).resolve().parents[2] / "client"
 HEADER = CLIENT / "common/portability.h"
 
-POSIX_HEADERS = set("arpa/inet.h fcntl.h netdb.h netinet/in.h netinet/tcp.h poll.h pthread.h spawn.h sys/socket.h "
-                    "sys/stat.h sys/types.h sys/wait.h unistd.h".split())
+POSIX_HEADERS = set(
+    "arpa/inet.h fcntl.h netdb.h netinet/in.h netinet/tcp.h poll.h pthread.h spawn.h sys/socket.h "
+    "sys/stat.h sys/types.h sys/wait.h unistd.h".split()
+)
 LIBRARY_FOLDERS = ("absl/", "boost/", "google/", "openssl/", "quorate/", "tl/")
 # The client calls C functions as ::name(). Add a function here if POSIX.1-2008 has it.
-POSIX_FUNCTIONS = set("accept access bind clock_gettime close fcntl getpeername getpid getsockname gmtime_r inet_ntop inet_pton "
-                      "kill listen mkdtemp poll read setsockopt shutdown sigpending sigtimedwait stat waitpid".split())
+POSIX_FUNCTIONS = set(
+    "accept access bind clock_gettime close fcntl getpeername getpid getsockname gmtime_r inet_ntop inet_pton "
+    "kill listen mkdtemp poll read setsockopt shutdown sigpending sigtimedwait stat waitpid".split()
+)
 # Extensions that POSIX headers declare too.
-EXTENSIONS = re.compile(r"""\b(
+EXTENSIONS = re.compile(
+    r"""\b(
     \w+_np | __linux__ | __GLIBC\w* | _GNU_SOURCE | environ | program_invocation_\w+ | TEMP_FAILURE_RETRY
   | accept4 | dup3 | execvpe | explicit_bzero | getentropy | getrandom | gettid | inet_aton | memmem | memrchr | mkostemp
   | pipe2 | ppoll | pthread_sigqueue | secure_getenv | strchrnul | syscall | timegm
   | CLOCK_(BOOTTIME|TAI|\w+_COARSE|\w+_RAW) | MSG_(DONTWAIT|MORE|ZEROCOPY) | O_(DIRECT|NOATIME|PATH|TMPFILE)
   | SOCK_(CLOEXEC|NONBLOCK) | SO_(PEERCRED|REUSEPORT) | TCP_(?!NODELAY)[A-Z_]+
-)\b | "/(proc|sys)/""", re.VERBOSE)
+)\b | "/(proc|sys)/""",
+    re.VERBOSE,
+)
 
 
 def extensions_in(source):
     code = re.sub(r"(^|\s)//.*", "", source)
     headers = re.findall(r"^#\s*include <(\S+\.h)>", code, re.MULTILINE)
     functions = re.findall(r"(?<![\w>])::([a-z]\w*)\(", code)
-    return ({name for name in headers if name not in POSIX_HEADERS and not name.startswith(LIBRARY_FOLDERS)}
-            | set(functions) - POSIX_FUNCTIONS | {match[0] for match in EXTENSIONS.finditer(code)})
+    return (
+        {name for name in headers if name not in POSIX_HEADERS and not name.startswith(LIBRARY_FOLDERS)}
+        | set(functions) - POSIX_FUNCTIONS
+        | {match[0] for match in EXTENSIONS.finditer(code)}
+    )
 
 
 class Portability(unittest.TestCase):

@@ -6,8 +6,10 @@ import unittest
 from pathlib import Path
 
 UNIT = Path(__file__).resolve().parents[1] / "unit"
-USES_TIME = re.compile(r"\b(\w*[cC]lock::now|clock_gettime|u?sleep|nanosleep|(sleep|wait|run|run_one)_(for|until))\("
-                       r"|\b(steady_timer|Stopwatch)\b")
+USES_TIME = re.compile(
+    r"\b(\w*[cC]lock::now|clock_gettime|u?sleep|nanosleep|(sleep|wait|run|run_one)_(for|until))\("
+    r"|\b(steady_timer|Stopwatch)\b"
+)
 EXPLANATION = "// Real time: "
 
 
@@ -33,11 +35,20 @@ class RealTime(unittest.TestCase):
         cmake = (UNIT / "CMakeLists.txt").read_text("utf-8")
         real = [test for test in sorted(UNIT.rglob("*_test.cc")) if not is_virtual(test.relative_to(UNIT), cmake)]
         self.assertTrue(real)
-        self.assertEqual([test.name for test in real if lacks_explanation(test.read_text("utf-8"))], [],
-                         'see "Time in unit tests" in docs/internals/testing.md')
+        self.assertEqual(
+            [test.name for test in real if lacks_explanation(test.read_text("utf-8"))],
+            [],
+            'see "Time in unit tests" in docs/internals/testing.md',
+        )
 
     def test_sleeps_and_clocks_are_found(self) -> None:
-        for code in ("this_thread::sleep_for(1s);", "::usleep(1);", "Clock::now()", "steady_clock::now()", "io.run_for(1s);"):
+        for code in (
+            "this_thread::sleep_for(1s);",
+            "::usleep(1);",
+            "Clock::now()",
+            "steady_clock::now()",
+            "io.run_for(1s);",
+        ):
             self.assertTrue(lacks_explanation(code), code)
             self.assertFalse(lacks_explanation(f"// {code}"), code)
             self.assertFalse(lacks_explanation(f"{EXPLANATION}the wait has no limit.\n{code}"), code)

@@ -8,8 +8,10 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 TOOLS = "awk basename bash cat cksum cp cut dirname env grep mkdir mktemp paste readlink rm sed tail tee touch tr true uname"
-HEADERS = ("google/protobuf/arena.h boost/asio.hpp rocksdb/db.h openssl/ssl.h prometheus/registry.h spdlog/spdlog.h CLI/CLI.hpp "
-           "nlohmann/json.hpp tl/expected.hpp nghttp2/nghttp2.h crypt.h gtest/gtest.h")
+HEADERS = (
+    "google/protobuf/arena.h boost/asio.hpp rocksdb/db.h openssl/ssl.h prometheus/registry.h spdlog/spdlog.h CLI/CLI.hpp "
+    "nlohmann/json.hpp tl/expected.hpp nghttp2/nghttp2.h crypt.h gtest/gtest.h"
+)
 CMAKE = r"""
 [ "$1" != --version ] || { echo "cmake version ${CMAKE_VERSION:-3.25.1}"; exit; }
 touch "build/$2/build.ninja"
@@ -54,8 +56,17 @@ class Machine(unittest.TestCase):
         """Returns the output. `self.calls` holds the calls of the fakes."""
         (self.home / "calls").write_text("")
         environment = {"PATH": str(self.home / "bin"), "HOME": str(self.home), "TMPDIR": str(self.home), **variables}
-        done = subprocess.run(["bash", "-c", script], cwd=self.home, env=environment, stdin=subprocess.DEVNULL,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=60, check=False)
+        done = subprocess.run(
+            ["bash", "-c", script],
+            cwd=self.home,
+            env=environment,
+            stdin=subprocess.DEVNULL,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            text=True,
+            timeout=60,
+            check=False,
+        )
         self.assertEqual(done.returncode, status, done.stdout)
         self.calls = (self.home / "calls").read_text()
         return done.stdout
@@ -111,8 +122,12 @@ class Dependencies(Machine):
             self.assertEqual("quorated-controls" in self.calls, built)
 
     def test_the_lab_builds_that_server_only_for_a_bug(self):
-        for words, built in (("", False), ("--copy --no-browser", False), ("--nodes 5 --bug stale-read", True),
-                             ("--bug=x", True)):
+        for words, built in (
+            ("", False),
+            ("--copy --no-browser", False),
+            ("--nodes 5 --bug stale-read", True),
+            ("--bug=x", True),
+        ):
             for command in ("lab", "jepsen lab"):
                 self.shell(f"exec() {{ :; }}; source ./run {command} {words}")
                 self.assertIn("quorate-proxy", self.calls)
@@ -138,7 +153,7 @@ class Dependencies(Machine):
     def test_a_cluster_installs_only_what_it_needs(self):
         self.remove("rocksdb/db.h", "gtest/gtest.h")
         self.fake("sudo", 'shift; exec "$@"')
-        self.fake("apt-get", '[[ $* != *librocksdb-dev* ]] || touch include/rocksdb/db.h')
+        self.fake("apt-get", "[[ $* != *librocksdb-dev* ]] || touch include/rocksdb/db.h")
         self.build_for_cluster()
         self.assertIn("--no-install-recommends librocksdb-dev libjemalloc-dev ccache curl\n", self.calls)
         self.build_for_cluster()
@@ -224,7 +239,9 @@ class Building(Machine):
 
     def test_the_large_heap_needs_enough_memory(self):
         def calls_with(mebibytes):
-            self.shell(f"source ./run help >/dev/null; available_mebibytes() {{ echo {mebibytes}; }}; programs '' quorated")
+            self.shell(
+                f"source ./run help >/dev/null; available_mebibytes() {{ echo {mebibytes}; }}; programs '' quorated"
+            )
             return self.calls
 
         for mebibytes in 2000, 30000:

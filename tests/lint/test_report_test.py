@@ -51,19 +51,25 @@ class Report(unittest.TestCase):
 
     def add(self, name, source, arguments="", properties="TIMEOUT 60"):
         (self.directory / f"{name}.py").write_text(source)
-        self.registrations += [f'add_test({name} "{sys.executable}" -u {name}.py {arguments})',
-                               f"set_tests_properties({name} PROPERTIES {properties})"]
+        self.registrations += [
+            f'add_test({name} "{sys.executable}" -u {name}.py {arguments})',
+            f"set_tests_properties({name} PROPERTIES {properties})",
+        ]
 
     def run_script(self, code, *arguments):
-        done = subprocess.run([sys.executable, SCRIPT, "tests.xml", *arguments], cwd=self.directory, capture_output=True,
-                              text=True)
+        done = subprocess.run(
+            [sys.executable, SCRIPT, "tests.xml", *arguments], cwd=self.directory, capture_output=True, text=True
+        )
         self.assertEqual(done.returncode, code, done.stdout + done.stderr)
         return [" ".join(line.split()) for line in (done.stdout + done.stderr).splitlines()]
 
     def report(self, code=0, allowed=None):
         (self.directory / "CTestTestfile.cmake").write_text("\n".join(self.registrations))
-        subprocess.run(["ctest", "--output-junit", "tests.xml", "--test-output-size-passed", "5000"], cwd=self.directory,
-                       capture_output=True)
+        subprocess.run(
+            ["ctest", "--output-junit", "tests.xml", "--test-output-size-passed", "5000"],
+            cwd=self.directory,
+            capture_output=True,
+        )
         if allowed is None:
             return self.run_script(code)
         (self.directory / "allowed").write_text(allowed)
@@ -71,13 +77,15 @@ class Report(unittest.TestCase):
 
     def skips(self):
         lines = self.report()
-        return lines[lines.index("Skipped:") + 1:-1]
+        return lines[lines.index("Skipped:") + 1 : -1]
 
     def test_the_ten_slowest_precede_the_note_and_the_counts(self):
         cases = "".join(f'<testcase name="t{n}" time="{n}" status="run"/>' for n in range(12))
         (self.directory / "tests.xml").write_text(f"<testsuite>{cases}</testsuite>")
-        self.assertEqual(self.run_script(0, "--note", "5 more"),
-                         ["Slowest tests:", *(f"{n}.0 s t{n}" for n in range(11, 1, -1)), "5 more", "12 passed, 0 failed"])
+        self.assertEqual(
+            self.run_script(0, "--note", "5 more"),
+            ["Slowest tests:", *(f"{n}.0 s t{n}" for n in range(11, 1, -1)), "5 more", "12 passed, 0 failed"],
+        )
 
     def test_a_missing_program_counts_as_failed(self):
         self.add("good", "")
@@ -101,8 +109,9 @@ class Report(unittest.TestCase):
         self.add("a", "print('skipped: not built'); exit(77)", properties="SKIP_RETURN_CODE 77")
         self.add("b", "print('nothing')", properties="SKIP_REGULAR_EXPRESSION nothing")
         self.add("c", "", properties="DISABLED TRUE")
-        self.assertEqual(self.report()[-4:],
-                         ["1 a: not built", "1 b: no reason was printed", "1 c: disabled", "0 passed, 0 failed"])
+        self.assertEqual(
+            self.report()[-4:], ["1 a: not built", "1 b: no reason was printed", "1 c: disabled", "0 passed, 0 failed"]
+        )
 
     def test_truncated_output_fails(self):
         self.add("a", "print('x' * 6000); print('SKIPPED: hidden')")

@@ -9,7 +9,9 @@ from cmake_project import ROOT, ProjectTest
 
 class Targets(ProjectTest):
     def setUp(self):
-        self.create("main.cc", """
+        self.create(
+            "main.cc",
+            """
             foreach(name one two undeclared script)
               add_executable(${name} main.cc)
               add_test(NAME ${name} COMMAND ${name})
@@ -17,11 +19,15 @@ class Targets(ProjectTest):
             quorate_test_needs(one two PROGRAMS one)
             quorate_test_needs(two PROGRAMS two)
             quorate_test_needs(script)
-            quorate_quick_tests(one script)""")
+            quorate_quick_tests(one script)""",
+        )
 
     def select(self, *arguments):
-        return subprocess.run([sys.executable, ROOT / "tools/scripts/test_targets.py", self.build, *arguments],
-                              capture_output=True, text=True)
+        return subprocess.run(
+            [sys.executable, ROOT / "tools/scripts/test_targets.py", self.build, *arguments],
+            capture_output=True,
+            text=True,
+        )
 
     def linked(self, *arguments):
         targets = self.select(*arguments).stdout.split()

@@ -5,7 +5,9 @@ import unittest
 from pathlib import Path
 from types import SimpleNamespace
 
-comparison = SimpleNamespace(**runpy.run_path(str(Path(__file__).resolve().parents[1] / "platforms/upgrade_comparison.py")))
+comparison = SimpleNamespace(
+    **runpy.run_path(str(Path(__file__).resolve().parents[1] / "platforms/upgrade_comparison.py"))
+)
 FAST, SLOW = (comparison.Outcome(calls=9, seconds=seconds, load="a burst") for seconds in (1, 2))
 FAILED, MISSING = comparison.Outcome("a timeout", calls=9, failed=1, seconds=50), comparison.Outcome("exit code 69")
 
@@ -16,8 +18,10 @@ def table(*pairs):
 
 class Comparison(unittest.TestCase):
     def test_a_load_that_only_the_older_release_served_fails(self):
-        self.assertEqual(comparison.verdict(table((FAST, FAST), (FAILED, SLOW), (MISSING, FAST)), "old"),
-                         "FAILED: only the older release served the seeds [2, 3]")
+        self.assertEqual(
+            comparison.verdict(table((FAST, FAST), (FAILED, SLOW), (MISSING, FAST)), "old"),
+            "FAILED: only the older release served the seeds [2, 3]",
+        )
 
     def test_slowness_and_failures_of_the_older_release_pass(self):
         self.assertEqual(comparison.verdict(table((SLOW, FAST), (FAST, FAILED), (FAILED, FAILED)), "old"), "")
@@ -34,10 +38,20 @@ class Comparison(unittest.TestCase):
         self.assertEqual(named, ["old is 2.0 times as fast with seed 2: a burst"])
 
     def test_only_the_rules_of_service_count_and_global_keys_are_not_timed(self):
-        journal = [{"f": "probe"}, *({"f": "call", "key": key, "invoked": 1e6, "at": at}
-                                     for key, at in (("a", 2e6), ("b", 4e6), ("etcd/global/c", 9e6)))]
-        for rule, valid, served in (("served", True, True), ("entries", False, True), ("served", False, False),
-                                    ("held", False, False), ("clients", "unknown", False)):
+        journal = [
+            {"f": "probe"},
+            *(
+                {"f": "call", "key": key, "invoked": 1e6, "at": at}
+                for key, at in (("a", 2e6), ("b", 4e6), ("etcd/global/c", 9e6))
+            ),
+        ]
+        for rule, valid, served in (
+            ("served", True, True),
+            ("entries", False, True),
+            ("served", False, False),
+            ("held", False, False),
+            ("clients", "unknown", False),
+        ):
             with self.subTest(rule=rule, valid=valid):
                 results = {"settings": [], "checkers": [{"name": rule, "valid": valid, "detail": ""}]}
                 outcome = comparison.outcome_of(results, journal)

@@ -10,25 +10,42 @@ LABELS = "request_id traceparent"
 
 # For each struct, the sources in jepsen/workload that set its fields in some calls or tests.
 VARIED = {
-    "Options": {"forms/options.cc": "dial_timeout max_pending_bytes session_guarantees observer wait_for_nodes traceparent "
-                                    "gateway recover_after_restore",
-                "worker.cc": "endpoints name timeout tls sign_in routes"},
+    "Options": {
+        "forms/options.cc": "dial_timeout max_pending_bytes session_guarantees observer wait_for_nodes traceparent "
+        "gateway recover_after_restore",
+        "worker.cc": "endpoints name timeout tls sign_in routes",
+    },
     "CallOptions": {"forms/options.h": f"{LABELS} timeout cancellation"},
     "SessionOptions": {"forms/options.cc": "ttl ordered", "library/holders.cc": "on_lost"},
-    "ReadOptions": {"forms/options.h": f"{LABELS} caller timeout cancellation",
-                    "worker.cc": "level node session_guarantees explain", "library/readers.cc": "sla"},
-    "ScanOptions": {"forms/options.*": f"{LABELS} caller level page_items timeout node cancellation session_guarantees",
-                    "forms/calls.cc": "limit", "set.cc": "keys_only",
-                    "library/readers.cc": "count_only single_page separator prefix_bytes"},
-    "WriteOptions": {"forms/options.h": f"{LABELS} caller timeout cancellation", "forms/calls.cc": "ttl", "lock.cc": "attach",
-                     "worker.cc": "session node idempotency_key max_result_bytes", "registers.cc": "return_previous",
-                     "library/holders.cc": "lease"},
+    "ReadOptions": {
+        "forms/options.h": f"{LABELS} caller timeout cancellation",
+        "worker.cc": "level node session_guarantees explain",
+        "library/readers.cc": "sla",
+    },
+    "ScanOptions": {
+        "forms/options.*": f"{LABELS} caller level page_items timeout node cancellation session_guarantees",
+        "forms/calls.cc": "limit",
+        "set.cc": "keys_only",
+        "library/readers.cc": "count_only single_page separator prefix_bytes",
+    },
+    "WriteOptions": {
+        "forms/options.h": f"{LABELS} caller timeout cancellation",
+        "forms/calls.cc": "ttl",
+        "lock.cc": "attach",
+        "worker.cc": "session node idempotency_key max_result_bytes",
+        "registers.cc": "return_previous",
+        "library/holders.cc": "lease",
+    },
     "UpdateOptions": {"worker.h": "timeout session cancellation traceparent", "registers.cc": "ttl lease"},
     "TransactOptions": {"worker.h": "timeout session cancellation traceparent", "transact.cc": "max_attempts"},
     "TxnScanOptions": {"library/transactions.cc": "limit keys_only"},
     "TxnPutOptions": {"transact.cc": "ttl keep_expiry", "job_queue/worker.cc": "lease"},
-    "WatchOptions": {"watch.cc": "from previous quiet node", "forms/options.h": "request_id caller",
-                     "library/watchers.cc": "max_age answer_at offset", "library/holders.cc": "cancellation"},
+    "WatchOptions": {
+        "watch.cc": "from previous quiet node",
+        "forms/options.h": "request_id caller",
+        "library/watchers.cc": "max_age answer_at offset",
+        "library/holders.cc": "cancellation",
+    },
     "MirrorOptions": {"library/watchers.cc": "quiet on_change max_age"},
     "LockOptions": {"library/holders.cc": "wait ttl holder on_lost cancellation", "lock.cc": "on_wait"},
     "ElectionOptions": {"library/holders.cc": "wait ttl on_lost cancellation", "election.cc": "on_wait"},
@@ -37,16 +54,21 @@ VARIED = {
 
 # The reasons, each with its options. A struct's name stands for all its fields.
 EXCUSED = {
-    "Only a member's own HTTP and etcd ports set it, and their workloads reach it there":
-        "Options.member_address ReadOptions.kept_view ScanOptions.kept_view WriteOptions.keeps_view WatchOptions.on_part",
-    "It is passed on to one write, as the option of the same name in WriteOptions":
-        "LockOptions.node ElectionOptions.node UpdateOptions.attach",
+    "Only a member's own HTTP and etcd ports set it, and their workloads reach it there": (
+        "Options.member_address ReadOptions.kept_view ScanOptions.kept_view WriteOptions.keeps_view "
+        "WatchOptions.on_part"
+    ),
+    "It is passed on to one write, as the option of the same name in WriteOptions": (
+        "LockOptions.node ElectionOptions.node UpdateOptions.attach"
+    ),
     "It only reports ChangePage::trouble, which the watchers read from their pages": "WatchOptions.on_trouble",
-    "It replaces the client's own choice of a cluster, which the faults with foreign nodes test":
-        "Options.cluster_id Options.is_cluster",
+    "It replaces the client's own choice of a cluster, which the faults with foreign nodes test": (
+        "Options.cluster_id Options.is_cluster"
+    ),
     "Only a development server accepts it": "Options.sign_in_without_tls",
-    "It belongs to administrative calls, which the harness makes through the CLI":
-        "CallOptions.node CallOptions.behind_is_fine CallOptions.force HistoryOptions",
+    "It belongs to administrative calls, which the harness makes through the CLI": (
+        "CallOptions.node CallOptions.behind_is_fine CallOptions.force HistoryOptions"
+    ),
     "It starts a cluster for the tests of an application, and affects no call": "ClusterOptions",
 }
 
@@ -72,7 +94,9 @@ class VariedOptions(unittest.TestCase):
         listed = [f"{struct}.{field}" for struct, files in VARIED.items() for field in " ".join(files.values()).split()]
         for name in " ".join(EXCUSED.values()).split():
             listed += [option for option in public if option.startswith(f"{name}.")] or [name]
-        self.assertEqual(sorted(public - set(listed)), [], "let a workload vary these options, or excuse them with a reason")
+        self.assertEqual(
+            sorted(public - set(listed)), [], "let a workload vary these options, or excuse them with a reason"
+        )
         self.assertCountEqual(listed, public)
 
     def test_the_named_sources_set_the_options(self):

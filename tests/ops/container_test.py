@@ -15,7 +15,9 @@ class InContainer(unittest.TestCase):
         self.addCleanup(self.cluster.stop)
 
     def test_the_http_api_follows_routes_to_the_leader(self):
-        advertised = {node: f"127.0.0.1:{port}" for node, port in zip(self.cluster, free_ports(2))}  # no process listens there
+        advertised = {
+            node: f"127.0.0.1:{port}" for node, port in zip(self.cluster, free_ports(2))
+        }  # no process listens there
         routes = ",".join(f"{address}={node.endpoint}" for node, address in advertised.items())
         for node in self.cluster:
             node.flags = ["--advertise-client-addr", advertised[node], "--http-api-route", routes]
@@ -26,8 +28,13 @@ class InContainer(unittest.TestCase):
             self.assertIn(code, (200, 201), body)
 
     def test_a_malformed_route_is_rejected(self):
-        done = subprocess.run(self.cluster[1].command("--http-api-route", "node2:7001"), capture_output=True, text=True,
-                              timeout=20, check=False)
+        done = subprocess.run(
+            self.cluster[1].command("--http-api-route", "node2:7001"),
+            capture_output=True,
+            text=True,
+            timeout=20,
+            check=False,
+        )
         self.assertEqual(done.returncode, USAGE)
         self.assertIn("HOST:PORT=HOST:PORT", done.stderr)
 

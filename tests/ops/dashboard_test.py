@@ -49,14 +49,33 @@ class Queries(PromtoolTest):
         leaders = next(panel["targets"][0] for panel in PANELS if panel["title"] == "Leaders")
         with tempfile.TemporaryDirectory() as directory:
             rules, test = Path(directory, "rules.yml"), Path(directory, "test.yml")  # JSON is valid YAML.
-            records = [{"record": f"query{number}", "expr": interpolated(query)} for number, query in enumerate(QUERIES)]
+            records = [
+                {"record": f"query{number}", "expr": interpolated(query)} for number, query in enumerate(QUERIES)
+            ]
             rules.write_text(json.dumps({"groups": [{"name": "dashboard", "rules": records}]}))
-            test.write_text(json.dumps({"rule_files": [str(rules)], "tests": [{
-                "interval": "1m",
-                "input_series": [{"series": 'quorate_role{job="prod", role="leader"}', "values": "1 stale"}],
-                "promql_expr_test": [
-                    {"expr": interpolated(leaders), "eval_time": time, "exp_samples": [{"labels": "{}", "value": count}]}
-                    for time, count in (("0m", 1), ("2m", 0))]}]}))
+            test.write_text(
+                json.dumps(
+                    {
+                        "rule_files": [str(rules)],
+                        "tests": [
+                            {
+                                "interval": "1m",
+                                "input_series": [
+                                    {"series": 'quorate_role{job="prod", role="leader"}', "values": "1 stale"}
+                                ],
+                                "promql_expr_test": [
+                                    {
+                                        "expr": interpolated(leaders),
+                                        "eval_time": time,
+                                        "exp_samples": [{"labels": "{}", "value": count}],
+                                    }
+                                    for time, count in (("0m", 1), ("2m", 0))
+                                ],
+                            }
+                        ],
+                    }
+                )
+            )
             self.promtool("test", "rules", test)
 
 

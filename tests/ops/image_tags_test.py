@@ -6,7 +6,12 @@ import sys
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
-FILES = ("compose.yaml", "ops/kubernetes/quorate.yaml", "docs/operations/containers.md", "docs/operations/kubernetes.md")
+FILES = (
+    "compose.yaml",
+    "ops/kubernetes/quorate.yaml",
+    "docs/operations/containers.md",
+    "docs/operations/kubernetes.md",
+)
 
 
 class ImageTags(unittest.TestCase):

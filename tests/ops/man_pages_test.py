@@ -19,7 +19,9 @@ class ManPages(unittest.TestCase):
         cls.pages = man_pages.generate(PROGRAMS)
 
     def render(self, source):
-        done = subprocess.run(["groff", "-man", "-ww", "-Tutf8", "-P-cbou"], input=source, capture_output=True, encoding="utf-8")
+        done = subprocess.run(
+            ["groff", "-man", "-ww", "-Tutf8", "-P-cbou"], input=source, capture_output=True, encoding="utf-8"
+        )
         self.assertEqual((done.returncode, done.stderr), (0, ""))
         return done.stdout
 
@@ -38,7 +40,9 @@ class ManPages(unittest.TestCase):
     def test_the_pages_render_without_warnings(self):
         text = self.render("".join(self.pages.values()))
         self.assertIn("quorate txn - <<< $'then\\nincr visits\\nget colour'", text)
-        self.assertRegex(text, r"--http-addr HOST:PORT\n(.+\n)+ +Default: 127.0.0.1:7201\n +Environment: QUORATE_HTTP_ADDR\n")
+        self.assertRegex(
+            text, r"--http-addr HOST:PORT\n(.+\n)+ +Default: 127.0.0.1:7201\n +Environment: QUORATE_HTTP_ADDR\n"
+        )
 
     @needs_groff
     def test_help_text_is_never_read_as_a_request(self):

@@ -10,8 +10,9 @@ RULES = ROOT / "ops/prometheus/quorate.rules.yml"
 
 class PromtoolTest(unittest.TestCase):
     def promtool(self, *arguments: str | Path) -> None:
-        found = subprocess.run([ROOT / "tools/scripts/debian_prometheus.sh", "promtool"],
-                               capture_output=True, text=True, check=False)
+        found = subprocess.run(
+            [ROOT / "tools/scripts/debian_prometheus.sh", "promtool"], capture_output=True, text=True, check=False
+        )
         if found.returncode != 0:
             self.skipTest(f"SKIPPED: {found.stderr.strip()}")
         ran = subprocess.run([found.stdout.strip(), *arguments], capture_output=True, text=True, check=False)

@@ -18,12 +18,16 @@ def table():
 
 def error_codes():
     sent = re.search(r"(?s)enum Code \{(.*?)\n\}", read("client/proto/wire_errors.proto"))[1]
-    documented = re.findall(r"(?m)^\| `(\w+)` \| \d+ \| `", read("docs/reference/errors.md"))  # includes the client's own
+    documented = re.findall(
+        r"(?m)^\| `(\w+)` \| \d+ \| `", read("docs/reference/errors.md")
+    )  # includes the client's own
     return {*re.findall(r"(?m)^ +(\w+) = \d+;", sent), *documented} - {"OK"}
 
 
 def causes():
-    return re.findall(r'"(\w+)"', re.search(r"(?s)kRejectionCauseNames = \{(.*?)\}", read("src/server/metrics/rejections.h"))[1])
+    return re.findall(
+        r'"(\w+)"', re.search(r"(?s)kRejectionCauseNames = \{(.*?)\}", read("src/server/metrics/rejections.h"))[1]
+    )
 
 
 def problems(rows, codes):
@@ -34,13 +38,18 @@ def problems(rows, codes):
     kinds = {names[kind] for kind in re.findall(r"Kind::(\w+)", read("src/diagnosis/refusal_rules.cc"))}
     return [
         *(f"no row for {name}" for name in sorted((codes - listed_codes) | (kinds - findings))),
-        *(f"no row for cause {name}" for name in causes() if f'quorate_rejections_total{{cause="{name}"}}' not in metrics),
+        *(
+            f"no row for cause {name}"
+            for name in causes()
+            if f'quorate_rejections_total{{cause="{name}"}}' not in metrics
+        ),
         *(f"no rule for cause {name}" for name in causes() if f'{{"{name}", Kind::' not in diagnosis),
         *(f"no error code {name}" for name in listed_codes - codes),
         *(f"no finding {name}" for name in findings if name not in names.values()),
         *(f"no metric {name}" for name in metrics - {"up"} if f'"{name.split("{")[0]}"' not in exported),
         *(f"no tested alert {name}" for name in alerts if f"alert: {name}\n" not in rules or name not in tests),
-        *(f"incomplete row for {row[1][0]}" for row in rows if row[1] and not (row[2] and row[3]))]
+        *(f"incomplete row for {row[1][0]}" for row in rows if row[1] and not (row[2] and row[3])),
+    ]
 
 
 class Table(unittest.TestCase):
@@ -49,13 +58,23 @@ class Table(unittest.TestCase):
 
     def test_the_check_finds_a_new_error_code_and_wrong_rows(self):
         self.assertEqual(problems(table(), error_codes() | {"NEW"}), ["no row for NEW"])
-        self.assertEqual(problems([*table(), [[], ["UNHEARD"], ["quorate_x"], ["QuorateX"]]], error_codes()),
-                         ["no finding UNHEARD", "no metric quorate_x", "no tested alert QuorateX"])
+        self.assertEqual(
+            problems([*table(), [[], ["UNHEARD"], ["quorate_x"], ["QuorateX"]]], error_codes()),
+            ["no finding UNHEARD", "no metric quorate_x", "no tested alert QuorateX"],
+        )
         self.assertIn("no row for FROZEN", problems(table()[1:], error_codes()))
 
     def test_every_cause_of_the_protocol_is_set_somewhere(self):
-        sources = read("src/server/auth/*.cc", "src/server/protocol/*.cc", "src/server/rpc/*.cc", "src/server/service/*.cc",
-                       "src/server/clients/*.cc", "src/server/reads/*.cc", "src/server/writes/*.cc", "storage/state/ranges/*.cc")
+        sources = read(
+            "src/server/auth/*.cc",
+            "src/server/protocol/*.cc",
+            "src/server/rpc/*.cc",
+            "src/server/service/*.cc",
+            "src/server/clients/*.cc",
+            "src/server/reads/*.cc",
+            "src/server/writes/*.cc",
+            "storage/state/ranges/*.cc",
+        )
         declared = re.findall(r"(?m)^ +(CAUSE_\w+) = [1-9]", read("client/proto/wire_errors.proto"))
         self.assertGreater(len(declared), 5)
         self.assertEqual([cause for cause in declared if f"wire::{cause}" not in sources], [])

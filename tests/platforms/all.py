@@ -21,8 +21,9 @@ def git(*words):
 
 
 def run_check(script, log):
-    with open(log, "wb", buffering=0) as file, subprocess.Popen([sys.executable, "-B", "-u", script], cwd=ROOT,
-                                                                stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as check:
+    with open(log, "wb", buffering=0) as file, subprocess.Popen(
+        [sys.executable, "-B", "-u", script], cwd=ROOT, stdout=subprocess.PIPE, stderr=subprocess.STDOUT
+    ) as check:
         try:
             for line in check.stdout:
                 file.write(line)

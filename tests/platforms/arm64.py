@@ -24,13 +24,42 @@ SYSROOT = WORK / "sysroot"
 BUILD = WORK / "build"
 
 # The Debian package of each program that runs on this machine.
-TOOLS = {"aarch64-linux-gnu-g++": "g++-aarch64-linux-gnu", "qemu-aarch64": "qemu-user", "protoc": "protobuf-compiler",
-         "cmake": "cmake", "ninja": "ninja-build"}
-LIBRARIES = ["libc6-dev", "libboost-dev", "libprotobuf-dev", "librocksdb-dev", "prometheus-cpp-dev", "libspdlog-dev",
-             "libcli11-dev", "nlohmann-json3-dev", "libexpected-dev", "libgtest-dev", "libssl-dev", "libnghttp2-dev",
-             "libcrypt-dev"]
-PROGRAMS = ["quorated", "quorate", "quorate-inspect", "quorate-limits", "quorate-proxy", "quorate-check", "quorate-workload",
-            "quorate-convert", "quorate-latency", "quorate-hook", "quorate-dns-hook", "quorate_testing"]
+TOOLS = {
+    "aarch64-linux-gnu-g++": "g++-aarch64-linux-gnu",
+    "qemu-aarch64": "qemu-user",
+    "protoc": "protobuf-compiler",
+    "cmake": "cmake",
+    "ninja": "ninja-build",
+}
+LIBRARIES = [
+    "libc6-dev",
+    "libboost-dev",
+    "libprotobuf-dev",
+    "librocksdb-dev",
+    "prometheus-cpp-dev",
+    "libspdlog-dev",
+    "libcli11-dev",
+    "nlohmann-json3-dev",
+    "libexpected-dev",
+    "libgtest-dev",
+    "libssl-dev",
+    "libnghttp2-dev",
+    "libcrypt-dev",
+]
+PROGRAMS = [
+    "quorated",
+    "quorate",
+    "quorate-inspect",
+    "quorate-limits",
+    "quorate-proxy",
+    "quorate-check",
+    "quorate-workload",
+    "quorate-convert",
+    "quorate-latency",
+    "quorate-hook",
+    "quorate-dns-hook",
+    "quorate_testing",
+]
 TEST_SELECTION = ["-L", "^(base|raft|log|state)$"]
 
 
@@ -52,7 +81,8 @@ def download_libraries(state):
         (state / folder).mkdir(parents=True, exist_ok=True)
     (state / "status").touch()
     # This file is read after the machine's settings. Their hooks would act on the machine's own package cache.
-    (state / "apt.conf").write_text(f"""
+    (state / "apt.conf").write_text(
+        f"""
         #clear APT::Update::Pre-Invoke;
         #clear APT::Update::Post-Invoke;
         #clear APT::Update::Post-Invoke-Success;
@@ -64,7 +94,8 @@ def download_libraries(state):
         Dir::State::status "{state}/status";
         Dir::Cache "{state}";
         Debug::NoLocking "true";
-    """)
+    """
+    )
     apt = ["apt-get", "-q", "-c", state / "apt.conf"]
     run(*apt, "update")
     run(*apt, "install", "--yes", "--download-only", "--no-install-recommends", *LIBRARIES)
@@ -98,9 +129,23 @@ def make_sysroot(_):
 
 
 def build(jobs):
-    run("cmake", "-S", ROOT, "-B", BUILD, "-G", "Ninja", "--toolchain", ROOT / "cmake/aarch64-linux-gnu.cmake",
-        f"-DQUORATE_SYSROOT={SYSROOT}", "-DCMAKE_BUILD_TYPE=Release", "-DQUORATE_WERROR=ON")
-    tests = subprocess.check_output([sys.executable, ROOT / "tools/scripts/test_targets.py", BUILD, *TEST_SELECTION], text=True)
+    run(
+        "cmake",
+        "-S",
+        ROOT,
+        "-B",
+        BUILD,
+        "-G",
+        "Ninja",
+        "--toolchain",
+        ROOT / "cmake/aarch64-linux-gnu.cmake",
+        f"-DQUORATE_SYSROOT={SYSROOT}",
+        "-DCMAKE_BUILD_TYPE=Release",
+        "-DQUORATE_WERROR=ON",
+    )
+    tests = subprocess.check_output(
+        [sys.executable, ROOT / "tools/scripts/test_targets.py", BUILD, *TEST_SELECTION], text=True
+    )
     run("ninja", "-C", BUILD, "-j", jobs, "-k", 0, *PROGRAMS, *tests.split())
 
 
@@ -124,10 +169,13 @@ STEPS = {"sysroot": make_sysroot, "build": build, "unit": run_unit_tests, "data"
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="./run platform arm64", description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(
+        prog="./run platform arm64", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     parser.add_argument("steps", nargs="*", metavar="STEP", help=f"any of {', '.join(STEPS)} (default: all)")
-    parser.add_argument("-j", "--jobs", type=int, default=len(os.sched_getaffinity(0)), help="parallel jobs (default: all CPUs)")
+    parser.add_argument(
+        "-j", "--jobs", type=int, default=len(os.sched_getaffinity(0)), help="parallel jobs (default: all CPUs)"
+    )
     arguments = parser.parse_args()
     for step in set(arguments.steps) - set(STEPS):
         parser.error(f"unknown step '{step}': choose from {', '.join(STEPS)}")
@@ -137,7 +185,9 @@ def main():
         try:
             STEPS[step](arguments.jobs)
         except subprocess.CalledProcessError as error:
-            sys.exit(f"arm64: the step '{step}' failed, because {error.cmd[0]} exited with {error.returncode}. See its output")
+            sys.exit(
+                f"arm64: the step '{step}' failed, because {error.cmd[0]} exited with {error.returncode}. See its output"
+            )
     print("arm64: passed")
 
 

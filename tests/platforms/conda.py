@@ -31,8 +31,11 @@ def check_libraries(clone: Path) -> None:
     for program in ("quorated", "quorate"):
         listing = subprocess.check_output(["ldd", clone / "build/release/bin" / program], text=True)
         libraries = [Path(path).resolve() for path in re.findall(r"=> (/\S+)", listing)]
-        foreign = [str(path) for path in libraries
-                   if not path.is_relative_to(clone / "build/conda") and not GLIBC.match(path.name)]
+        foreign = [
+            str(path)
+            for path in libraries
+            if not path.is_relative_to(clone / "build/conda") and not GLIBC.match(path.name)
+        ]
         if foreign or not libraries:
             raise RuntimeError(f"{program} does not use only the environment's libraries:\n{listing}")
 
@@ -57,7 +60,9 @@ def main() -> None:
     try:
         check(clone, test_arguments)
     except (subprocess.CalledProcessError, FileNotFoundError, RuntimeError) as error:
-        sys.exit(f"conda: {error}\nThe clone is kept in {clone}. Repeat the failed command there, and then delete the clone.")
+        sys.exit(
+            f"conda: {error}\nThe clone is kept in {clone}. Repeat the failed command there, and then delete the clone."
+        )
     except KeyboardInterrupt:
         shutil.rmtree(clone, ignore_errors=True)
         sys.exit(130)

@@ -60,7 +60,9 @@ def request(node, method, path, body=None):
 
 
 def wait_ready(nodes=NODES):
-    wait_until(lambda: all(request(node, "GET", "/readyz")[0] == 200 for node in nodes), 120, f"ready nodes {nodes}", 0.2)
+    wait_until(
+        lambda: all(request(node, "GET", "/readyz")[0] == 200 for node in nodes), 120, f"ready nodes {nodes}", 0.2
+    )
 
 
 def status():
@@ -69,9 +71,19 @@ def status():
 
 def make_base_image(cleanup, directory):
     print("making a Debian 13 base image with debootstrap", flush=True)
-    subprocess.run(["debootstrap", "--variant=minbase", "trixie", directory / "base"], stdout=subprocess.DEVNULL, check=True)
-    run("tar", "-C", directory / "base", "--exclude=./var/cache/apt/*", "--exclude=./var/lib/apt/lists/*", "-cf",
-        directory / "base.tar", ".")
+    subprocess.run(
+        ["debootstrap", "--variant=minbase", "trixie", directory / "base"], stdout=subprocess.DEVNULL, check=True
+    )
+    run(
+        "tar",
+        "-C",
+        directory / "base",
+        "--exclude=./var/cache/apt/*",
+        "--exclude=./var/lib/apt/lists/*",
+        "-cf",
+        directory / "base.tar",
+        ".",
+    )
     podman("import", directory / "base.tar", f"localhost/{NAME}-base")
     cleanup.callback(podman, "rmi", f"localhost/{NAME}-base", code=None)
     return f"localhost/{NAME}-base"
@@ -79,8 +91,21 @@ def make_base_image(cleanup, directory):
 
 def build_image(cleanup, base, jobs):
     image = f"localhost/{NAME}"
-    subprocess.run(["podman", "build", "--format=docker", "--network=host", "--layers=false", f"--build-arg=BASE_IMAGE={base}",
-                    f"--build-arg=JOBS={jobs}", "--tag", image, ROOT], check=True)
+    subprocess.run(
+        [
+            "podman",
+            "build",
+            "--format=docker",
+            "--network=host",
+            "--layers=false",
+            f"--build-arg=BASE_IMAGE={base}",
+            f"--build-arg=JOBS={jobs}",
+            "--tag",
+            image,
+            ROOT,
+        ],
+        check=True,
+    )
     cleanup.callback(podman, "rmi", image, code=None)
     size, base_size = (int(inspect(name, "{{.Size}}")) / 1e6 for name in (image, base))
     print(f"the image adds {size - base_size:.0f} MB to its base of {base_size:.0f} MB", flush=True)
@@ -94,7 +119,9 @@ def single_container(situation, *arguments):
     try:
         yield container
         podman("stop", "--time=30", container)
-        check(inspect(container, "{{.State.ExitCode}}") == "0", f"SIGTERM gives exit code 0 {situation}", logs(container))
+        check(
+            inspect(container, "{{.State.ExitCode}}") == "0", f"SIGTERM gives exit code 0 {situation}", logs(container)
+        )
     finally:
         podman("rm", "--force", "--volumes", "--time=0", container)
 
@@ -103,11 +130,16 @@ def check_default_command(image):
     with single_container("on a serving node", "--publish=127.0.0.1:7201:7201", image) as container:
         wait_until(lambda: healthy(container), 60, "a healthy container")
         process = podman("exec", container, "cat", "/proc/1/status").stdout
-        check("Name:\tquorated\n" in process and "Uid:\t10001\t" in process, "quorated is PID 1 and is not root", process)
+        check(
+            "Name:\tquorated\n" in process and "Uid:\t10001\t" in process, "quorated is PID 1 and is not root", process
+        )
         request(1, "PUT", "/v1/keys/hello", "world")
         podman("restart", container)
         wait_ready([1])
-        check(podman("exec", container, "quorate", "get", "hello").stdout.strip() == "world", "a single node keeps its data")
+        check(
+            podman("exec", container, "quorate", "get", "hello").stdout.strip() == "world",
+            "a single node keeps its data",
+        )
     with single_container("in dev mode", image, "--dev") as container:
         wait_until(lambda: healthy(container), 60, "a healthy container")
 
@@ -116,11 +148,15 @@ def check_shutdown_during_startup(image):
     node = ["--id=1", "--advertise-client-addr=127.0.0.1:7001"]
     bootstrap = [*node, "--bootstrap", "--insecure"]
     blocked_restore = ["sh", "-c", 'mkfifo /tmp/backup && exec quorate-entrypoint "$@" --restore=/tmp/backup', "sh"]
-    for activity, command in (("not bootstrapped", [*bootstrap, "--cluster=1=127.0.0.1:7101,2=127.0.0.1:7102"]),
-                              ("waiting to join", [*node, "--join=127.0.0.1:7102"]),
-                              ("restoring", [*blocked_restore, *bootstrap, "--cluster=1=127.0.0.1:7101"])):
+    for activity, command in (
+        ("not bootstrapped", [*bootstrap, "--cluster=1=127.0.0.1:7101,2=127.0.0.1:7102"]),
+        ("waiting to join", [*node, "--join=127.0.0.1:7102"]),
+        ("restoring", [*blocked_restore, *bootstrap, "--cluster=1=127.0.0.1:7101"]),
+    ):
         with single_container(f"while {activity}", "--network=none", image, *command) as container:
-            wait_until(lambda: activity in podman("exec", container, "quorate-healthcheck", code=None).stdout, 60, activity)
+            wait_until(
+                lambda: activity in podman("exec", container, "quorate-healthcheck", code=None).stdout, 60, activity
+            )
             check(not healthy(container), f"a node is not healthy while {activity}")
             podman("exec", container, "quorate-healthcheck", "/healthz")
 
@@ -132,8 +168,15 @@ def check_tls(image):
     restrictions = ["--read-only", "--cap-drop=all", "--security-opt=no-new-privileges", "--network=none"]
     with single_container("with TLS", *restrictions, image, "sh", "-c", script) as container:
         wait_until(lambda: healthy(container), 60, "a healthy container with TLS")
-        member = ["exec", "--workdir=/data/certs", container, "quorate", "--tls-ca=authority.crt",
-                  "--tls-certificate=member1.crt", "--tls-key=member1.key"]
+        member = [
+            "exec",
+            "--workdir=/data/certs",
+            container,
+            "quorate",
+            "--tls-ca=authority.crt",
+            "--tls-certificate=member1.crt",
+            "--tls-key=member1.key",
+        ]
         podman(*member, "role", "set", "operators", "--admin")
         podman(*member, "user", "set", "client", "--roles", "operators")
         podman(*member, "access", "on")
@@ -165,7 +208,7 @@ class Project:
 
     def __init__(self, cleanup, directory, image):
         self.image = image
-        program, = find_programs(directory / "tools", {"docker-compose": "docker-compose"})
+        (program,) = find_programs(directory / "tools", {"docker-compose": "docker-compose"})
         socket = directory / "podman.sock"
         start(cleanup, directory / "podman.log", "podman", "system", "service", "--time=0", f"unix://{socket}")
         wait_until(socket.exists, 60, "the podman service")
@@ -182,15 +225,18 @@ class Project:
         self.compose("up", "--detach", "--no-build")
 
     def client(self, network, *arguments):
-        return podman("run", "--rm", "--pull=never", f"--network={network}", self.image, "quorate", "--deadline=20s",
-                      *arguments).stdout
+        return podman(
+            "run", "--rm", "--pull=never", f"--network={network}", self.image, "quorate", "--deadline=20s", *arguments
+        ).stdout
 
     @staticmethod
     def container(node):
         return f"{NAME}-node{node}-1"
 
     def addresses(self):
-        return [inspect(self.container(node), "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}") for node in NODES]
+        return [
+            inspect(self.container(node), "{{range .NetworkSettings.Networks}}{{.IPAddress}}{{end}}") for node in NODES
+        ]
 
 
 def check_clients(project):
@@ -273,7 +319,9 @@ def main():
         directory = pathlib.Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="quorate-container-")))
         (directory / "containers.conf").write_text(PODMAN_SETTINGS)
         os.environ["CONTAINERS_CONF"] = str(directory / "containers.conf")
-        image = options.image or build_image(cleanup, options.base_image or make_base_image(cleanup, directory), options.jobs)
+        image = options.image or build_image(
+            cleanup, options.base_image or make_base_image(cleanup, directory), options.jobs
+        )
         check_default_command(image)
         check_shutdown_during_startup(image)
         check_tls(image)

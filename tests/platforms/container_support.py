@@ -26,8 +26,9 @@ def run(*command, code=0, **options):
 def start(cleanup, log, *command, **options):
     """Starts a process, which the ExitStack `cleanup` kills."""
     with open(log, "ab") as output:
-        process = subprocess.Popen([str(word) for word in command], stdin=subprocess.DEVNULL, stdout=output, stderr=output,
-                                   **options)
+        process = subprocess.Popen(
+            [str(word) for word in command], stdin=subprocess.DEVNULL, stdout=output, stderr=output, **options
+        )
     cleanup.callback(process.wait)
     cleanup.callback(process.kill)
     return process

@@ -26,23 +26,46 @@ PODS = (0, 1, 2)
 def start_api_server(cleanup, directory):
     """Returns a function that runs kubectl against a new API server on the loopback address."""
     server, kubectl, etcd = find_programs(
-        directory / "tools", {"kube-apiserver": "kubernetes-server", "kubectl": "kubernetes-client", "etcd": "etcd"})
+        directory / "tools", {"kube-apiserver": "kubernetes-server", "kubectl": "kubernetes-client", "etcd": "etcd"}
+    )
     store, peer, port = free_ports(3)
     store_url, peer_url, token = f"http://127.0.0.1:{store}", f"http://127.0.0.1:{peer}", secrets.token_hex()
     (directory / "tokens").write_text(f"{token},admin,admin,system:masters\n")
     key = directory / "accounts.key"
     run("openssl", "genrsa", "-out", key, 2048)
-    start(cleanup, directory / "etcd.log", *EtcdLauncher(directory / "etcd", store_url, peer_url, program=etcd).command())
-    start(cleanup, directory / "api.log", server, f"--etcd-servers={store_url}", "--bind-address=127.0.0.1",
-          "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none", f"--secure-port={port}",
-          f"--cert-dir={directory}/api", f"--token-auth-file={directory}/tokens", "--authorization-mode=RBAC",
-          "--service-cluster-ip-range=10.96.0.0/24", "--service-account-issuer=https://127.0.0.1",
-          f"--service-account-key-file={key}", f"--service-account-signing-key-file={key}")
+    start(
+        cleanup, directory / "etcd.log", *EtcdLauncher(directory / "etcd", store_url, peer_url, program=etcd).command()
+    )
+    start(
+        cleanup,
+        directory / "api.log",
+        server,
+        f"--etcd-servers={store_url}",
+        "--bind-address=127.0.0.1",
+        "--advertise-address=127.0.0.1",
+        "--endpoint-reconciler-type=none",
+        f"--secure-port={port}",
+        f"--cert-dir={directory}/api",
+        f"--token-auth-file={directory}/tokens",
+        "--authorization-mode=RBAC",
+        "--service-cluster-ip-range=10.96.0.0/24",
+        "--service-account-issuer=https://127.0.0.1",
+        f"--service-account-key-file={key}",
+        f"--service-account-signing-key-file={key}",
+    )
 
     def call(*arguments, **options):
-        return run(kubectl, f"--kubeconfig={os.devnull}", f"--cache-dir={directory}/cache", f"--server=https://127.0.0.1:{port}",
-                   f"--certificate-authority={directory}/api/apiserver.crt", f"--token={token}", f"--namespace={NAMESPACE}",
-                   *arguments, **options)
+        return run(
+            kubectl,
+            f"--kubeconfig={os.devnull}",
+            f"--cache-dir={directory}/cache",
+            f"--server=https://127.0.0.1:{port}",
+            f"--certificate-authority={directory}/api/apiserver.crt",
+            f"--token={token}",
+            f"--namespace={NAMESPACE}",
+            *arguments,
+            **options,
+        )
 
     wait_until(lambda: call("get", "--raw=/readyz", code=None).returncode == 0, 240, "the API server", 1)
     print("Kubernetes", json.loads(call("get", "--raw=/version").stdout)["gitVersion"], flush=True)
@@ -52,7 +75,12 @@ def start_api_server(cleanup, directory):
 def validate_manifest(kubectl):
     """Returns the manifest's objects by kind, as the API server would store them."""
     kubectl("create", "namespace", NAMESPACE)
-    kubectl("label", "namespace", NAMESPACE, *(f"pod-security.kubernetes.io/{mode}=restricted" for mode in ("enforce", "warn")))
+    kubectl(
+        "label",
+        "namespace",
+        NAMESPACE,
+        *(f"pod-security.kubernetes.io/{mode}=restricted" for mode in ("enforce", "warn")),
+    )
     kubectl("create", "serviceaccount", "default")  # normally the work of a controller
     dry_run = ["--dry-run=server", "--validate=strict", "--warnings-as-errors", "--output=json"]
     objects = {item["kind"]: item for item in json.loads(kubectl("apply", *dry_run, "-f", MANIFEST).stdout)["items"]}
@@ -65,7 +93,11 @@ def validate_manifest(kubectl):
     kubectl("create", *dry_run, "-f", "-", input=json.dumps(pod))
     spec["containers"][0]["securityContext"]["allowPrivilegeEscalation"] = True
     error = kubectl("create", *dry_run, "-f", "-", input=json.dumps(pod), code=1).stderr
-    check("violates PodSecurity" in error, "the restricted level admits the pod, and rejects one with more privileges", error)
+    check(
+        "violates PodSecurity" in error,
+        "the restricted level admits the pod, and rejects one with more privileges",
+        error,
+    )
     pod["spec"] = backup_pod(objects)
     kubectl("create", *dry_run, "-f", "-", input=json.dumps(pod))
     return objects
@@ -117,8 +149,14 @@ class Pods:
             commands += f"link add pod{pod} up master pods type veth peer eth0 netns {self.network(pod)}\n"
         run("ip", "-n", self.network("other"), "-batch", "-", input=commands)
         for pod in PODS:
-            run("ip", "-n", self.network(pod), "-batch", "-",
-                input=f"link set lo up\nlink set eth0 up\naddress add 10.0.0.{pod + 1}/24 dev eth0\n")
+            run(
+                "ip",
+                "-n",
+                self.network(pod),
+                "-batch",
+                "-",
+                input=f"link set lo up\nlink set eth0 up\naddress add 10.0.0.{pod + 1}/24 dev eth0\n",
+            )
 
     def make_files(self, secret):
         mode = next(volume["secret"]["defaultMode"] for volume in self.spec["volumes"] if "secret" in volume)
@@ -133,8 +171,13 @@ class Pods:
         suffixes = [f".{NAMESPACE}", f".{NAMESPACE}.svc", f".{NAMESPACE}.svc.cluster.local"]
         for pod in ("other", *PODS):
             visible = suffixes if pod == "other" else ["", *suffixes]
-            (self.directory / f"hosts-{pod}").write_text("".join(
-                f"10.0.0.{peer + 1} quorate-{peer}.quorate{suffix} quorate{suffix}\n" for peer in PODS for suffix in visible))
+            (self.directory / f"hosts-{pod}").write_text(
+                "".join(
+                    f"10.0.0.{peer + 1} quorate-{peer}.quorate{suffix} quorate{suffix}\n"
+                    for peer in PODS
+                    for suffix in visible
+                )
+            )
             self.new_volume(pod)
 
     def new_volume(self, pod):
@@ -159,19 +202,40 @@ class Pods:
             if "value" in variable:
                 value = re.sub(r"\$\((\w+)\)", lambda match: environment[match[1]], variable["value"])
             else:
-                source, = variable["valueFrom"].values()
+                (source,) = variable["valueFrom"].values()
                 value = values[source.get("key") or source["fieldPath"]]
             environment[variable["name"]] = self.relocate(value, pod, container)
         mount = 'mount --bind "$1" /etc/hosts && mount --bind "$2" /etc/nsswitch.conf && shift 2 && exec "$@"'
-        return ["ip", "netns", "exec", self.network(pod), "unshare", "--mount", "sh", "-c", mount, "sh",
-                self.directory / f"hosts-{pod}", self.directory / "nsswitch.conf",
-                "setpriv", f"--reuid={self.user}", f"--regid={self.group}", "--clear-groups", "--no-new-privs",
-                "env", "-i", *(f"{name}={value}" for name, value in environment.items()),
-                *(self.relocate(word, pod, container) for word in command)]
+        return [
+            "ip",
+            "netns",
+            "exec",
+            self.network(pod),
+            "unshare",
+            "--mount",
+            "sh",
+            "-c",
+            mount,
+            "sh",
+            self.directory / f"hosts-{pod}",
+            self.directory / "nsswitch.conf",
+            "setpriv",
+            f"--reuid={self.user}",
+            f"--regid={self.group}",
+            "--clear-groups",
+            "--no-new-privs",
+            "env",
+            "-i",
+            *(f"{name}={value}" for name, value in environment.items()),
+            *(self.relocate(word, pod, container) for word in command),
+        ]
 
     def start(self, pod, founding=""):
-        return start(self.cleanup, self.directory / f"pod-{pod}.log",
-                     *self.command(pod, *self.container["command"], founding=founding))
+        return start(
+            self.cleanup,
+            self.directory / f"pod-{pod}.log",
+            *self.command(pod, *self.container["command"], founding=founding),
+        )
 
     def quorate(self, pod, *arguments):
         return run(*self.command(pod, "quorate", "--deadline=20s", *arguments)).stdout
@@ -181,7 +245,10 @@ class Pods:
         probe = self.container[kind]["httpGet"]
         port = next(port["containerPort"] for port in self.container["ports"] if port["name"] == probe["port"])
         url = f"{probe['scheme']}://10.0.0.{pod + 1}:{port}{probe['path']}"
-        return run(*self.command("other", "curl", "--insecure", "--fail", "--max-time", "5", url), code=None).returncode == 0
+        return (
+            run(*self.command("other", "curl", "--insecure", "--fail", "--max-time", "5", url), code=None).returncode
+            == 0
+        )
 
     def wait_for(self, kind, pods=PODS):
         wait_until(lambda: all(self.probe(pod, kind) for pod in pods), 120, f"the {kind} of the pods {pods}", 0.2)
@@ -193,8 +260,15 @@ def check_pods(pods):
     check(all(pods.probe(pod, "livenessProbe") for pod in PODS), "three pods bootstrap with TLS, and pass both probes")
     for name in (*(f"quorate-{pod}.quorate.{NAMESPACE}.svc" for pod in PODS), f"quorate.{NAMESPACE}"):
         pods.quorate("other", f"--endpoints={name}:7001", "put", "hello", "world")
-        run(*pods.command("other", "sh", "-c", 'curl --fail --cacert "$QUORATE_TLS_AUTHORITY" --cert "$QUORATE_TLS_CERTIFICATE" '
-                          f'--key "$QUORATE_TLS_KEY" -X PUT -d x https://{name}:7201/v1/keys/http'))
+        run(
+            *pods.command(
+                "other",
+                "sh",
+                "-c",
+                'curl --fail --cacert "$QUORATE_TLS_AUTHORITY" --cert "$QUORATE_TLS_CERTIFICATE" '
+                f'--key "$QUORATE_TLS_KEY" -X PUT -d x https://{name}:7201/v1/keys/http',
+            )
+        )
         print(f"ok: the CLI and curl write through {name} from another namespace", flush=True)
     check(stop(processes) == [0] * 3, "SIGTERM gives exit code 0")
 
@@ -216,8 +290,13 @@ def stop(processes):
 
 
 def check_backup_and_restore(pods, processes):
-    for words in ("role set backups --backup", "user set backup --roles backups", "role set operators --admin",
-                  "user set client --roles operators", "access on"):
+    for words in (
+        "role set backups --backup",
+        "user set backup --roles backups",
+        "role set operators --admin",
+        "user set client --roles operators",
+        "access on",
+    ):
         pods.quorate(0, *words.split())
     job = pods.backup_container
     report = json.loads(run(*pods.command("other", *job["command"], "--json", container=job)).stdout)

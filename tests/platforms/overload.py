@@ -42,17 +42,47 @@ class Fleet:
     """One process of clients, and the reads that succeeded in each of its seconds."""
 
     def __init__(self, cluster, port, clients, rate=0, more=()):
-        command = [sys.executable, "-B", Path(__file__).with_name("overload_fleet.py"), port,
-                   ",".join(node.etcd_endpoint if port == "etcd" else f"{node.host}:{node.http_port}" for node in cluster)]
+        command = [
+            sys.executable,
+            "-B",
+            Path(__file__).with_name("overload_fleet.py"),
+            port,
+            ",".join(node.etcd_endpoint if port == "etcd" else f"{node.host}:{node.http_port}" for node in cluster),
+        ]
         if port == "native":
-            command = [BIN / "quorate", "--json", "--endpoints", cluster.endpoints(), "bench", "--connections", clients,
-                       *"--workload get --keys 1 --no-preload --warmup 0s --duration 1h --interval 1s".split()]
-        environment = {**os.environ, **cluster.environment, "QUORATE_TLS_CERTIFICATE": "", "QUORATE_TLS_KEY": "",
-                       "QUORATE_USER": "fleet", "QUORATE_SECRET": (cluster.directory / "secret").read_text()}
+            command = [
+                BIN / "quorate",
+                "--json",
+                "--endpoints",
+                cluster.endpoints(),
+                "bench",
+                "--connections",
+                clients,
+                *"--workload get --keys 1 --no-preload --warmup 0s --duration 1h --interval 1s".split(),
+            ]
+        environment = {
+            **os.environ,
+            **cluster.environment,
+            "QUORATE_TLS_CERTIFICATE": "",
+            "QUORATE_TLS_KEY": "",
+            "QUORATE_USER": "fleet",
+            "QUORATE_SECRET": (cluster.directory / "secret").read_text(),
+        }
         self.rate, self.seconds, self.errors = rate, [], None
-        command = ["taskset", "-c", ",".join(map(str, FLEET_CORES)), *command, "--clients", clients, "--rate", rate, *more]
-        self.process = subprocess.Popen([*DIE_WITH_PARENT, *map(str, command)],
-                                        stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env=environment)
+        command = [
+            "taskset",
+            "-c",
+            ",".join(map(str, FLEET_CORES)),
+            *command,
+            "--clients",
+            clients,
+            "--rate",
+            rate,
+            *more,
+        ]
+        self.process = subprocess.Popen(
+            [*DIE_WITH_PARENT, *map(str, command)], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, env=environment
+        )
         self.reader = threading.Thread(target=self.read)
         self.reader.start()
 
@@ -118,8 +148,11 @@ def check_port(cluster, port, events):
     reads, connections = measure(cluster, port, 16, *more), measure(cluster, "HTTP", 8, "--reconnect", *more)
     per_client = len(cluster.nodes) if port == "native" else 1  # The library connects to every node.
     clients = min(MAX_CLIENTS, round(connections * CONNECTING / per_client))
-    print(f"{port}: capacity {reads:.0f} reads/s and {connections:.0f} connections/s. "
-          f"The fleet has {clients} clients and offers {reads / 2:.0f} reads/s", flush=True)
+    print(
+        f"{port}: capacity {reads:.0f} reads/s and {connections:.0f} connections/s. "
+        f"The fleet has {clients} clients and offers {reads / 2:.0f} reads/s",
+        flush=True,
+    )
 
     def start_fleet():
         return Fleet(cluster, port, clients, round(reads / 2), more)
@@ -143,14 +176,38 @@ def check_port(cluster, port, events):
 
 def give_rsa_keys(certs):
     """Signing with such a key costs far more than verifying, so a handshake loads the node more than the fleet."""
+
     def openssl(*words):
         subprocess.run(["openssl", *words], cwd=certs, check=True, capture_output=True)
 
     openssl("genrsa", "-out", "rsa.key", "4096")
     for certificate in list(certs.glob("member*.crt")):
-        openssl("x509", "-x509toreq", "-in", certificate, "-key", "rsa.key", "-copy_extensions", "copy", "-out", "rsa.request")
-        openssl("x509", "-req", "-in", "rsa.request", "-CA", "authority.crt", "-CAkey", "authority.key",
-                "-copy_extensions", "copy", "-out", certificate)
+        openssl(
+            "x509",
+            "-x509toreq",
+            "-in",
+            certificate,
+            "-key",
+            "rsa.key",
+            "-copy_extensions",
+            "copy",
+            "-out",
+            "rsa.request",
+        )
+        openssl(
+            "x509",
+            "-req",
+            "-in",
+            "rsa.request",
+            "-CA",
+            "authority.crt",
+            "-CAkey",
+            "authority.key",
+            "-copy_extensions",
+            "copy",
+            "-out",
+            certificate,
+        )
         shutil.copyfile(certs / "rsa.key", certificate.with_suffix(".key"))
 
 

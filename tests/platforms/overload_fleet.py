@@ -46,7 +46,9 @@ class Caller:
 
     def read(self):
         if self.options.port == "etcd":
-            self.request("POST", "/v3/kv/range", {"key": base64.b64encode(KEY.encode()).decode()}, {"Authorization": self.token})
+            self.request(
+                "POST", "/v3/kv/range", {"key": base64.b64encode(KEY.encode()).decode()}, {"Authorization": self.token}
+            )
         else:
             basic = base64.b64encode("{QUORATE_USER}:{QUORATE_SECRET}".format_map(os.environ).encode()).decode()
             self.request("GET", f"/v1/keys/{KEY}", None, {"Authorization": f"Basic {basic}"})

@@ -45,10 +45,16 @@ class Node:
         unit = (self.system.root / "usr/lib/systemd/system/quorated.service").read_text()
         user, command = (re.search(rf"(?m)^{key}=(.*)", unit)[1] for key in ("User", "ExecStart"))
         status = self.system.command("quorate", "--endpoints", self.endpoint, "status")
-        server = subprocess.Popen(self.system.command(*variables, "QUORATE_LOG_LEVEL=warn", *command.split(), user=user))
+        server = subprocess.Popen(
+            self.system.command(*variables, "QUORATE_LOG_LEVEL=warn", *command.split(), user=user)
+        )
         try:
-            wait_until(lambda: server.poll() is not None or subprocess.run(status, capture_output=True).returncode == 0,
-                       60, "the server does not answer", interval=0.2)
+            wait_until(
+                lambda: server.poll() is not None or subprocess.run(status, capture_output=True).returncode == 0,
+                60,
+                "the server does not answer",
+                interval=0.2,
+            )
             yield
         finally:
             server.terminate()
@@ -79,7 +85,9 @@ def check_manual_pages_and_unit(system):
     system.apt("install", "man-db", "systemd")
     for page, text in (("quorated", "--data-dir"), ("quorate put", "--ttl"), ("quorate-inspect log", "Raft log")):
         expect(text in system.run("man", *page.split()), f"man {page} does not mention {text}")
-    findings = system.run("systemd-analyze", "verify", "quorated.service", "quorate-backup.service", "quorate-backup.timer")
+    findings = system.run(
+        "systemd-analyze", "verify", "quorated.service", "quorate-backup.service", "quorate-backup.timer"
+    )
     expect(not findings, f"systemd-analyze verify reports:\n{findings}")
     expect(not system.has(ENABLED_LINK), "the installation enabled a service that is not configured")
     expect(not system.has(TIMER_LINK), "the installation enabled backups that are not configured")
@@ -99,8 +107,13 @@ def check_harness(system, package):
     step("running a partition test and quorate test without a checkout")
     system.apt("install", *system.copy_in([package]))
     script = "cd /tmp && quorate-harness test -w register -n partitions,kill --time 5 && ls store/latest/report.html"
-    expect("VALID: /tmp/store/" in run(*system.command("sh", "-c", script, user="quorate")), "the partition test was not valid")
-    verdict = run(*system.command("quorate", "test", "--seeds", "3", "--", "sh", "-c", "quorate put k v || true", user="quorate"))
+    expect(
+        "VALID: /tmp/store/" in run(*system.command("sh", "-c", script, user="quorate")),
+        "the partition test was not valid",
+    )
+    verdict = run(
+        *system.command("quorate", "test", "--seeds", "3", "--", "sh", "-c", "quorate put k v || true", user="quorate")
+    )
     expect("PASSED" in verdict, f"quorate test did not pass:\n{verdict}")
     system.apt("purge", "quorate-harness")
 
@@ -138,7 +151,9 @@ def check_removal(system):
 
 def check(files, archive, directory):
     packages = {file.name.split("_")[0]: file for file in files}
-    expect(set(packages) == NAMES and len(files) == len(NAMES), f"expected one file for each of {sorted(NAMES)}: {files}")
+    expect(
+        set(packages) == NAMES and len(files) == len(NAMES), f"expected one file for each of {sorted(NAMES)}: {files}"
+    )
     programs = [packages[name] for name in PROGRAMS]
     check_with_lintian(packages.values())
     step("creating a minimal system, and installing the server and the CLI")
@@ -162,10 +177,13 @@ def check(files, archive, directory):
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="./run platform packages", description=__doc__,
-                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(
+        prog="./run platform packages", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     parser.add_argument("archive", nargs="?", type=Path, help="a tar archive of a minimal Debian system")
-    parser.add_argument("--packages", type=Path, metavar="DIR", help="check the packages in this directory instead of building")
+    parser.add_argument(
+        "--packages", type=Path, metavar="DIR", help="check the packages in this directory instead of building"
+    )
     arguments = parser.parse_args()
     archive = arguments.archive
     try:

@@ -18,8 +18,12 @@ ALERT = "QuorateBackupOverdue"
 MOUNTS = ("/etc/quorate", "/var/lib", "/var/backups")
 # Their initial contents come from the package.
 INSTALLED = ("/etc/quorate", "/var/lib/quorate", "/var/backups/quorate")
-ADMINISTRATOR = ["QUORATE_TLS_AUTHORITY=certs/authority.crt", "QUORATE_TLS_CERTIFICATE=certs/anna.crt",
-                 "QUORATE_TLS_KEY=certs/anna.key", "QUORATE_DEADLINE=30s"]
+ADMINISTRATOR = [
+    "QUORATE_TLS_AUTHORITY=certs/authority.crt",
+    "QUORATE_TLS_CERTIFICATE=certs/anna.crt",
+    "QUORATE_TLS_KEY=certs/anna.key",
+    "QUORATE_DEADLINE=30s",
+]
 
 
 class Machine:
@@ -45,8 +49,15 @@ class Machine:
 
     def command(self, *command, user="root"):
         mounts = "".join(f'mount --bind "$0{self.home}{path}" "$0{path}"; ' for path in MOUNTS)
-        return ["unshare", "--mount", "sh", "-ec", mounts + 'exec "$@"', self.system.root,
-                *self.system.command(*command, user=user)]
+        return [
+            "unshare",
+            "--mount",
+            "sh",
+            "-ec",
+            mounts + 'exec "$@"',
+            self.system.root,
+            *self.system.command(*command, user=user),
+        ]
 
     def follow(self, script):
         """Runs each line as the administrator, and returns the output of the last."""
@@ -81,16 +92,22 @@ class Machine:
                 expect(False, f"this check cannot imitate systemctl {' '.join(words)}")
 
     def unit_commands(self, name, *variables):
-        files = [self.system.root / f"usr/lib/systemd/system/{name}.service",
-                 *self.system.root.glob(f"etc/systemd/system/{name}.service.d/*.conf")]
+        files = [
+            self.system.root / f"usr/lib/systemd/system/{name}.service",
+            *self.system.root.glob(f"etc/systemd/system/{name}.service.d/*.conf"),
+        ]
         unit = "".join(file.read_text() for file in files)
         variables = [*variables, *self.variables]
         for file in re.findall(r"(?m)^EnvironmentFile=(.*)", unit):
             variables += re.findall(r"(?m)^\w+=.*", self.path(file).read_text())
         values = dict(variable.split("=", 1) for variable in variables)
         user = re.search(r"(?m)^User=(.*)", unit)[1]
-        return [self.command(*variables, *(string.Template(word).substitute(values) for word in shlex.split(line)), user=user)
-                for line in re.findall(r"(?m)^ExecStart(?:Post)?=(.*)", unit)]
+        return [
+            self.command(
+                *variables, *(string.Template(word).substitute(values) for word in shlex.split(line)), user=user
+            )
+            for line in re.findall(r"(?m)^ExecStart(?:Post)?=(.*)", unit)
+        ]
 
     def backups(self):
         return sorted(file.name for file in self.path("/var/backups/quorate").iterdir())
@@ -143,18 +160,30 @@ def start_prometheus(cleanup, machine, directory):
     """Returns a function that tells whether the alert is firing."""
     job = machine.adapt(code_blocks("monitoring.md", "Prometheus and Grafana")[0]).replace("15s", "2s")
     (directory / "prometheus.yml").write_text(
-        job + "    scheme: https\n    tls_config: {ca_file: authority.crt}\nglobal: {evaluation_interval: 2s}\n")
+        job + "    scheme: https\n    tls_config: {ca_file: authority.crt}\nglobal: {evaluation_interval: 2s}\n"
+    )
     for file in (ROOT / "ops/prometheus/quorate.rules.yml", machine.path("/etc/quorate/authority.crt")):
         shutil.copy(file, directory)
     address = f"127.0.0.1:{free_ports(1)[0]}"
     program = run(ROOT / "tools/scripts/debian_prometheus.sh", "prometheus").strip()
-    process = cleanup.enter_context(subprocess.Popen(
-        [program, "--config.file=prometheus.yml", "--storage.tsdb.path=metrics", f"--web.listen-address={address}",
-         "--log.level=error"], cwd=directory))
+    process = cleanup.enter_context(
+        subprocess.Popen(
+            [
+                program,
+                "--config.file=prometheus.yml",
+                "--storage.tsdb.path=metrics",
+                f"--web.listen-address={address}",
+                "--log.level=error",
+            ],
+            cwd=directory,
+        )
+    )
     cleanup.callback(process.kill)
 
     def query(expression):
-        with urllib.request.urlopen(f"http://{address}/api/v1/query", f"query={expression}".encode(), timeout=30) as reply:
+        with urllib.request.urlopen(
+            f"http://{address}/api/v1/query", f"query={expression}".encode(), timeout=30
+        ) as reply:
             return json.load(reply)["data"]["result"]
 
     def scraped():

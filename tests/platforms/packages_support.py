@@ -12,7 +12,18 @@ sys.path[:0] = [str(ROOT / "jepsen"), str(ROOT / "tests/integration")]
 from cluster import ClusterError, free_ports, wait_until  # noqa: E402
 from manual import code_blocks  # noqa: E402
 
-__all__ = ["ROOT", "ClusterError", "Failure", "System", "code_blocks", "expect", "free_ports", "run", "step", "wait_until"]
+__all__ = [
+    "ROOT",
+    "ClusterError",
+    "Failure",
+    "System",
+    "code_blocks",
+    "expect",
+    "free_ports",
+    "run",
+    "step",
+    "wait_until",
+]
 
 
 class Failure(Exception):
@@ -30,7 +41,9 @@ def expect(condition, problem):
 
 def run(*command):
     """Returns stdout and stderr together."""
-    done = subprocess.run(command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
+    done = subprocess.run(
+        command, stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True
+    )
     expect(done.returncode == 0, f"{' '.join(map(str, command))} exited with {done.returncode}:\n{done.stdout}")
     return done.stdout
 
@@ -51,14 +64,27 @@ class System:
             shutil.copy(f"/{name}", root / name)
 
     def command(self, *command, user="root"):
-        return ["unshare", f"--mount-proc={self.root}/proc", "chroot", f"--userspec={user}:{user}", self.root, "env", "-i",
-                "PATH=/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL=C.UTF-8", "DEBIAN_FRONTEND=noninteractive", *command]
+        return [
+            "unshare",
+            f"--mount-proc={self.root}/proc",
+            "chroot",
+            f"--userspec={user}:{user}",
+            self.root,
+            "env",
+            "-i",
+            "PATH=/usr/sbin:/usr/bin:/sbin:/bin",
+            "LC_ALL=C.UTF-8",
+            "DEBIAN_FRONTEND=noninteractive",
+            *command,
+        ]
 
     def run(self, *command):
         return run(*self.command(*command))
 
     def apt(self, *arguments):
-        return self.run("apt-get", "--yes", "--no-install-recommends", "-o", "Dpkg::Options::=--force-unsafe-io", *arguments)
+        return self.run(
+            "apt-get", "--yes", "--no-install-recommends", "-o", "Dpkg::Options::=--force-unsafe-io", *arguments
+        )
 
     def copy_in(self, files):
         return [f"/tmp/{Path(shutil.copy(file, self.root / 'tmp')).name}" for file in files]

@@ -31,9 +31,13 @@ CACHE = ROOT / "build/releases"
 RELEASES = {"21fcfb9": 7, "40d7a68": 11, "b9b3c01": 15, "76c4b28": 19, "e1e6c42": 21}  # commit: its feature version
 COMPARED_RELEASES = ("b9b3c01", "76c4b28")
 # Each script asks for its release, and fails if that is not built.
-MIXED_RELEASE_TESTS = {"tests/compat/mixed_cluster_test.py": "21fcfb9", "tests/etcd/token_upgrade_test.py": "40d7a68",
-                       "tests/compat/late_rollback_test.py": "40d7a68", "tests/compat/older_links_test.py": "76c4b28",
-                       "tests/compat/mixed_repair_test.py": "e1e6c42"}
+MIXED_RELEASE_TESTS = {
+    "tests/compat/mixed_cluster_test.py": "21fcfb9",
+    "tests/etcd/token_upgrade_test.py": "40d7a68",
+    "tests/compat/late_rollback_test.py": "40d7a68",
+    "tests/compat/older_links_test.py": "76c4b28",
+    "tests/compat/mixed_repair_test.py": "e1e6c42",
+}
 HARNESS = [str(ROOT / "jepsen/run")] if "QUORATE_BIN" in os.environ else [str(ROOT / "run"), "jepsen"]
 # The time is only a limit, because the test ends with its last phase.
 TEST = "test -w all-features -n upgrade-trial,partitions --network proxy --hold 1.2s --rate 100 --time 300".split()
@@ -75,8 +79,13 @@ def run_test(commit: str, seed: int) -> str:
 def run_mixed_release_test(script: str, commit: str) -> str:
     """Returns what is wrong, if anything."""
     build(commit)
-    environment = {"QUORATE_BIN": str(ROOT / "build/release/bin"), **os.environ, "QUORATE_RELEASES": str(CACHE),
-                   "QUORATE_DEADLINE": "10s", "PYTHONPATH": f"{ROOT}/jepsen:{ROOT}/tests/integration"}
+    environment = {
+        "QUORATE_BIN": str(ROOT / "build/release/bin"),
+        **os.environ,
+        "QUORATE_RELEASES": str(CACHE),
+        "QUORATE_DEADLINE": "10s",
+        "PYTHONPATH": f"{ROOT}/jepsen:{ROOT}/tests/integration",
+    }
     code = subprocess.run([sys.executable, "-B", str(ROOT / script), "-v"], env=environment, check=False).returncode
     return f"FAILED with exit code {code}" if code else ""
 
@@ -90,11 +99,20 @@ def compare_releases(commits: list[str], loads: int) -> dict[str, str]:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--from", dest="commits", nargs="+", choices=RELEASES, default=list(RELEASES), help="default: all")
-    parser.add_argument("--seeds", nargs="+", type=int, default=[1], metavar="SEED", help="one test for each (default: 1)")
+    parser.add_argument(
+        "--from", dest="commits", nargs="+", choices=RELEASES, default=list(RELEASES), help="default: all"
+    )
+    parser.add_argument(
+        "--seeds", nargs="+", type=int, default=[1], metavar="SEED", help="one test for each (default: 1)"
+    )
     parser.add_argument("--only-comparison", action="store_true", help="compare the releases, and skip the upgrades")
-    parser.add_argument("--loads", type=int, default=50, metavar="N",
-                        help="compare this many seeds, and a fifth as many above the scheduler's ceiling (default: 50)")
+    parser.add_argument(
+        "--loads",
+        type=int,
+        default=50,
+        metavar="N",
+        help="compare this many seeds, and a fifth as many above the scheduler's ceiling (default: 50)",
+    )
     options = parser.parse_args()
     if options.only_comparison and not set(options.commits) & set(COMPARED_RELEASES):
         parser.error(f"only {' and '.join(COMPARED_RELEASES)} can be compared")
@@ -103,10 +121,15 @@ def main() -> None:
         print("upgrade: preparing the dependencies and the current programs", flush=True)
         subprocess.run([*HARNESS, "--help"], stdout=subprocess.DEVNULL, check=True)
         problems = {(commit, f"seed {seed}"): run_test(commit, seed) for commit in upgraded for seed in options.seeds}
-        problems |= {(commit, script): run_mixed_release_test(script, commit)
-                     for script, commit in MIXED_RELEASE_TESTS.items() if commit in upgraded}
-        problems |= {(commit, "comparison"): problem
-                     for commit, problem in compare_releases(options.commits, options.loads).items()}
+        problems |= {
+            (commit, script): run_mixed_release_test(script, commit)
+            for script, commit in MIXED_RELEASE_TESTS.items()
+            if commit in upgraded
+        }
+        problems |= {
+            (commit, "comparison"): problem
+            for commit, problem in compare_releases(options.commits, options.loads).items()
+        }
     except (subprocess.CalledProcessError, FileNotFoundError) as error:
         sys.exit(f"upgrade: {error}")
     except KeyboardInterrupt:

@@ -13,18 +13,24 @@ from typing import Any
 
 CURRENT = "this build"
 TEST = "test -w everyday --simulate --time 11".split()  # one stream and one burst
-SERVICE_RULES = {"served", "answered", "held", "clients", "nodes"}  # A release may serve a load despite breaking another rule.
+SERVICE_RULES = {
+    "served",
+    "answered",
+    "held",
+    "clients",
+    "nodes",
+}  # A release may serve a load despite breaking another rule.
 NOTABLE_RATIO = 2
 LOADS_PER_OVERLOAD = 5  # seeds below the ceiling for each one above it
-MAX_JOBS = 4            # Each simulation keeps its nodes' files in memory.
+MAX_JOBS = 4  # Each simulation keeps its nodes' files in memory.
 
 Json = dict[str, Any]
 
 
 @dataclass(frozen=True)
 class Outcome:
-    problem: str = ""   # why the load was not served
-    calls: int = 0      # 0 if the test did not run
+    problem: str = ""  # why the load was not served
+    calls: int = 0  # 0 if the test did not run
     failed: int = 0
     seconds: float = 0  # of the mean call
     load: str = ""
@@ -41,12 +47,18 @@ Table = dict[int, dict[str, Outcome]]  # by seed and release
 
 def outcome_of(results: Json, journal: list[Json]) -> Outcome:
     """The time leaves out global keys, whose writes wait by design, and only on the releases that have global prefixes."""
-    broken = {row["name"]: row for row in results["checkers"] if row["name"] in SERVICE_RULES and row["valid"] is not True}
+    broken = {
+        row["name"]: row for row in results["checkers"] if row["name"] in SERVICE_RULES and row["valid"] is not True
+    }
     calls = [entry for entry in journal if entry["f"] == "call"]
     times = [(call["at"] - call["invoked"]) / 1e6 for call in calls if "global" not in call["key"].split("/")]
-    return Outcome(problem="; ".join(f"{name}: {row['detail']}" for name, row in broken.items()), calls=len(calls),
-                   failed=broken.get("served", {}).get("violations", 0), seconds=statistics.fmean(times or [0]),
-                   load="; ".join(results["settings"]))
+    return Outcome(
+        problem="; ".join(f"{name}: {row['detail']}" for name, row in broken.items()),
+        calls=len(calls),
+        failed=broken.get("served", {}).get("violations", 0),
+        seconds=statistics.fmean(times or [0]),
+        load="; ".join(results["settings"]),
+    )
 
 
 def verdict(table: Table, release: str) -> str:
@@ -62,16 +74,21 @@ def summary(table: Table, release: str) -> Iterator[str]:
     older, current = (sum(not row[name].problem for row in table.values()) for name in (release, CURRENT))
     yield f"{release} served {older} of {len(table)} loads, and {CURRENT} served {current}"
     if ratios := _ratios(table, release):
-        yield (f"where both did, a call on {CURRENT} took {statistics.geometric_mean(ratios.values()):.2f} times as long "
-               f"(geometric mean; from {min(ratios.values()):.2f} to {max(ratios.values()):.2f})")
+        yield (
+            f"where both did, a call on {CURRENT} took {statistics.geometric_mean(ratios.values()):.2f} times as long "
+            f"(geometric mean; from {min(ratios.values()):.2f} to {max(ratios.values()):.2f})"
+        )
     for seed, ratio in ratios.items():
         if ratio >= NOTABLE_RATIO:
             yield f"{release} is {ratio:.1f} times as fast with seed {seed}: {table[seed][CURRENT].load}"
 
 
 def _ratios(table: Table, release: str) -> dict[int, float]:
-    return {seed: row[CURRENT].seconds / row[release].seconds
-            for seed, row in table.items() if not row[CURRENT].problem and not row[release].problem}
+    return {
+        seed: row[CURRENT].seconds / row[release].seconds
+        for seed, row in table.items()
+        if not row[CURRENT].problem and not row[release].problem
+    }
 
 
 def _run_test(command: list[str], out: Path) -> Outcome:
@@ -90,8 +107,10 @@ def _measure(command: list[str], releases: dict[str, Path], count: int, out: Pat
     options: dict[str, list[str]] = {CURRENT: [], **{name: ["--old", str(path)] for name, path in releases.items()}}
 
     def run_seed(seed: int) -> dict[str, Outcome]:
-        return {name: _run_test([*command, *more, "--seed", str(seed)], out / f"{seed}-{name.replace(' ', '-')}")
-                for name, more in options.items()}
+        return {
+            name: _run_test([*command, *more, "--seed", str(seed)], out / f"{seed}-{name.replace(' ', '-')}")
+            for name, more in options.items()
+        }
 
     table = {}
     with ThreadPoolExecutor(min(MAX_JOBS, len(os.sched_getaffinity(0)))) as pool:

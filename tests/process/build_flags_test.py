@@ -18,15 +18,22 @@ ACCEPTED = """-O3 -DNDEBUG -pthread -fvisibility=hidden -fsanitize=address -D_GL
 def tags(*flags: str) -> list[str]:
     """Returns the tags for a client with its own thread, and for one on the application's loop."""
     includes = [f"-I{folder}" for folder in FOLDERS.split(";") if folder]
-    text = subprocess.check_output([COMPILER, "-std=c++20", "-E", "-P", *includes, *flags, "-x", "c++", "-"], text=True,
-                                   input="#include <quorate/abi.h>\n@QUORATE_ABI@QUORATE_SHARED_LOOP_ABI\n")
+    text = subprocess.check_output(
+        [COMPILER, "-std=c++20", "-E", "-P", *includes, *flags, "-x", "c++", "-"],
+        text=True,
+        input="#include <quorate/abi.h>\n@QUORATE_ABI@QUORATE_SHARED_LOOP_ABI\n",
+    )
     return text.split("@")[-2:]
 
 
 class BuildFlags(unittest.TestCase):
     def test_only_layout_flags_change_the_names(self) -> None:
         default = tags()
-        for flags, changes in ((REJECTED, [True, True]), (REJECTED_WITH_SHARED_LOOP, [False, True]), (ACCEPTED, [False, False])):
+        for flags, changes in (
+            (REJECTED, [True, True]),
+            (REJECTED_WITH_SHARED_LOOP, [False, True]),
+            (ACCEPTED, [False, False]),
+        ):
             for flag in flags:
                 with self.subTest(flag):
                     self.assertEqual([tag != usual for tag, usual in zip(tags(flag), default)], changes)

@@ -16,11 +16,18 @@ class Host(SecureCluster):
     def run_scenarios(self, prefix: str, **variables: str) -> None:
         names = [name for name in subprocess.check_output([HOST], text=True).split() if name.startswith(prefix)]
         self.assertTrue(names)
-        environment = {**os.environ, **tls_environment(self.certs, ADMIN), **variables,
-                       "QUORATE_ENDPOINTS": self.cluster.endpoints(), "QUORATED_BINARY": str(BIN / "quorated")}
+        environment = {
+            **os.environ,
+            **tls_environment(self.certs, ADMIN),
+            **variables,
+            "QUORATE_ENDPOINTS": self.cluster.endpoints(),
+            "QUORATED_BINARY": str(BIN / "quorated"),
+        }
         for name in names:
             with self.subTest(name, **variables):
-                done = subprocess.run([HOST, name], env=environment, capture_output=True, text=True, timeout=120, check=False)
+                done = subprocess.run(
+                    [HOST, name], env=environment, capture_output=True, text=True, timeout=120, check=False
+                )
                 self.assertEqual(done.returncode, 0, done.stderr)
 
     def test_exit(self) -> None:

@@ -13,8 +13,16 @@ from harness.simulation import launcher
 from harness.simulation.conditions import Conditions
 from processes import BIN, ROOT
 
-NO_STALLS = Conditions(seed=1, preempt_one_in=128, stall_one_in=1 << 30, slow_thread="", slow_one_in=0, latency_us=100,
-                       sync_us=400, window=1 << 20)
+NO_STALLS = Conditions(
+    seed=1,
+    preempt_one_in=128,
+    stall_one_in=1 << 30,
+    slow_thread="",
+    slow_one_in=0,
+    latency_us=100,
+    sync_us=400,
+    window=1 << 20,
+)
 EXECUTE = "import os, sys; os.execv(sys.argv[1], sys.argv[1:])"
 
 
@@ -25,8 +33,13 @@ def python_arguments(test):
 def variables_for(root):
     source = root / launcher.SOURCE.name
     inherited = {name: value for name, value in os.environ.items() if name.startswith(("GTEST_", "LD_LIBRARY_PATH"))}
-    return {"PYTHONPATH": f"{source}/jepsen:{source}/tests/integration", "QUORATE_DEADLINE": "10s",
-            "PYTHONDONTWRITEBYTECODE": "1", "TEST_TMPDIR": f"{root}/", **inherited}
+    return {
+        "PYTHONPATH": f"{source}/jepsen:{source}/tests/integration",
+        "QUORATE_DEADLINE": "10s",
+        "PYTHONDONTWRITEBYTECODE": "1",
+        "TEST_TMPDIR": f"{root}/",
+        **inherited,
+    }
 
 
 def simulate(test, arguments, root):
@@ -34,11 +47,14 @@ def simulate(test, arguments, root):
     source = ROOT if test.is_relative_to(ROOT) else test.parent
     command = [*python_arguments(root / launcher.SOURCE.name / test.relative_to(source)), *arguments]
     with tempfile.TemporaryDirectory(prefix="quorate-virtual-") as out, Path(out, launcher.LOG).open("w+b") as log:
+
         def copy_output():
             sys.stdout.buffer.write(log.read())
             sys.stdout.flush()
 
-        ended = launcher.run(command, NO_STALLS, Path(out), copy_output, source=source, variables=variables_for(root), root=root)
+        ended = launcher.run(
+            command, NO_STALLS, Path(out), copy_output, source=source, variables=variables_for(root), root=root
+        )
     print(f"{ended.seconds:.1f} s of virtual time{'' if root == launcher.INSIDE else ', without namespaces'}")
     return ended.code
 

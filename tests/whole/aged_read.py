@@ -10,9 +10,25 @@ from processes import BIN
 
 
 def start_scan(node, level):
-    scan = subprocess.Popen([BIN / "quorate", "--endpoints", node.endpoint, "--node", str(node.id), "--deadline", "5s",
-                             "scan", "key", "--read", level, "--on-unmet", "refuse"],
-                            stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+    scan = subprocess.Popen(
+        [
+            BIN / "quorate",
+            "--endpoints",
+            node.endpoint,
+            "--node",
+            str(node.id),
+            "--deadline",
+            "5s",
+            "scan",
+            "key",
+            "--read",
+            level,
+            "--on-unmet",
+            "refuse",
+        ],
+        stdout=subprocess.PIPE,
+        stderr=subprocess.STDOUT,
+    )
     time.sleep(0.2)
     return scan
 

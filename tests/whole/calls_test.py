@@ -10,11 +10,23 @@ from pathlib import Path
 
 from processes import BIN
 
-PROGRAMS = ("quorated", "quorate", "quorate-proxy", "quorate-workload", "quorate-job-queue", "quorate-check", "quorate-hook.so",
-            "quorate-dns-hook.so", "quorate-callers", "quorate-library")
+PROGRAMS = (
+    "quorated",
+    "quorate",
+    "quorate-proxy",
+    "quorate-workload",
+    "quorate-job-queue",
+    "quorate-check",
+    "quorate-hook.so",
+    "quorate-dns-hook.so",
+    "quorate-callers",
+    "quorate-library",
+)
 REVIEWED = set(re.sub("#.*", "", Path(__file__).with_name("reviewed_calls.txt").read_text()).split())
-BLOCKING = re.compile(r"wait|sleep|poll|select|suspend|_(timed|clock|rd|wr)*lock$|join|recv|send|accept|splice|(read|write)v|"
-                      r"^(aio|mq|sem|io|timer|inotify)_|^(lockf|alarm|setitimer|system|popen|signalfd|gethostby.*|getnameinfo)$")
+BLOCKING = re.compile(
+    r"wait|sleep|poll|select|suspend|_(timed|clock|rd|wr)*lock$|join|recv|send|accept|splice|(read|write)v|"
+    r"^(aio|mq|sem|io|timer|inotify)_|^(lockf|alarm|setitimer|system|popen|signalfd|gethostby.*|getnameinfo)$"
+)
 
 
 def symbols(path, which):
@@ -31,9 +43,12 @@ class Calls(unittest.TestCase):
     def test_the_programs_use_only_replaced_and_reviewed_functions(self):
         """Other toolchains use other harmless functions, so only a build that rejects warnings needs a review of all."""
         for program in PROGRAMS:
-            new = {name for name in unreviewed(BIN / program) if BLOCKING.search(name) or os.environ.get("QUORATE_WERROR")}
-            self.assertEqual(new, set(),
-                             f"{program}: replace these in jepsen/simulator/library, or add them to reviewed_calls.txt")
+            new = {
+                name for name in unreviewed(BIN / program) if BLOCKING.search(name) or os.environ.get("QUORATE_WERROR")
+            }
+            self.assertEqual(
+                new, set(), f"{program}: replace these in jepsen/simulator/library, or add them to reviewed_calls.txt"
+            )
 
     def test_a_blocking_call_is_noticed(self):
         self.assertIn("sigsuspend", filter(BLOCKING.search, unreviewed(shutil.which("timeout"))))

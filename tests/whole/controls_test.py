@@ -12,8 +12,14 @@ from harness.simulation import conditions, trial
 from simulation_support import SimulationTest
 
 MAX_SEEDS = 40
-SECONDS = {"watcher-stays": 24, "unwatched-threads": 24, "ready-without-quorum": 15, "keys-never-expire": 15, "leader-stays": 15,
-           "snapshot-keeps-old-members": 12}
+SECONDS = {
+    "watcher-stays": 24,
+    "unwatched-threads": 24,
+    "ready-without-quorum": 15,
+    "keys-never-expire": 15,
+    "leader-stays": 15,
+    "snapshot-keeps-old-members": 12,
+}
 
 
 def seeds_of(name):

@@ -28,5 +28,13 @@ def report(control, count, ordered=False, expensive=False):
             replies = connection.call_many([messages.write_request(one, 30_000) for one in commands])
             numbers = [int(word) for word in connection.get(b"list").value.split()]
         deferred = re.search(r"^quorate_deferred_writes_total\S* (\d+)", leader.http("/metrics")[1], re.MULTILINE)
-        print(json.dumps({"errors": [reply.message for reply in replies if not reply.ok], "numbers": numbers,
-                          "deferred": int(deferred[1]), "replicas": verification.run_once(cluster, 10).verdict}))
+        print(
+            json.dumps(
+                {
+                    "errors": [reply.message for reply in replies if not reply.ok],
+                    "numbers": numbers,
+                    "deferred": int(deferred[1]),
+                    "replicas": verification.run_once(cluster, 10).verdict,
+                }
+            )
+        )

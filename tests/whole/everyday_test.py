@@ -21,11 +21,16 @@ class Everyday(SimulationTest):
         self.assertIn("Entries are sent once", (out / "report.html").read_text())
 
     def test_etcd_callers_reach_the_global_keys_under_a_history_prefix(self):
-        chosen = next(one for one in map(of_seed, range(1000)) if one.service_port == "etcd" and one.root and one.global_share)
+        chosen = next(
+            one for one in map(of_seed, range(1000)) if one.service_port == "etcd" and one.root and one.global_share
+        )
         out, _ = self.harness(f"test -w everyday --simulate --seed {chosen.seed} --time 3", VALID)
         journal = [json.loads(line) for line in (out / "everyday.jsonl").read_text().splitlines()]
-        waits = [entry["at"] - entry["invoked"] for entry in journal
-                 if entry["who"] == "etcd" and entry.get("call") == "put" and "/global/" in entry["key"]]
+        waits = [
+            entry["at"] - entry["invoked"]
+            for entry in journal
+            if entry["who"] == "etcd" and entry.get("call") == "put" and "/global/" in entry["key"]
+        ]
         self.assertGreaterEqual(min(waits), 1000 * chosen.global_wait_ms)
 
     def test_a_search_adds_no_faults(self):

@@ -7,8 +7,12 @@ from harness.all_features.caller import Connections
 KEYS = ("a", "b")
 LARGE = {"kind": "put", "key": "large", "value": "v<300000>"}
 PUTS = [{"kind": "put", "key": key, "value": "item"} for key in KEYS]
-FILL = {"kind": "transaction", "if": [{"key": key, "is": "=", "mod_index": 0} for key in KEYS], "then": PUTS,
-        "else": [{"kind": "increment", "key": "missed", "by": 1}]}
+FILL = {
+    "kind": "transaction",
+    "if": [{"key": key, "is": "=", "mod_index": 0} for key in KEYS],
+    "then": PUTS,
+    "else": [{"kind": "increment", "key": "missed", "by": 1}],
+}
 DRAIN = [{"kind": "delete_range", "first": key, "last": key + "~", "max_keys": 1} for key in KEYS]
 
 

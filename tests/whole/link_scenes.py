@@ -31,8 +31,10 @@ RATE = 100_000
 
 def tcp_info(connection):
     info = connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, 160)
-    return {name: struct.unpack_from(form, info, offset)[0]
-            for name, form, offset in (("resent", "I", 100), ("acknowledged", "Q", 120), ("segments", "I", 156))}
+    return {
+        name: struct.unpack_from(form, info, offset)[0]
+        for name, form, offset in (("resent", "I", 100), ("acknowledged", "Q", 120), ("segments", "I", 156))
+    }
 
 
 def unacknowledged(connection):
@@ -55,8 +57,11 @@ def narrow(network, dial):
     for connection in bulk:
         threading.Thread(target=connection.sendall, args=(bytes(10 * RATE) + b"?",), daemon=True).start()
     time.sleep(4)
-    seen = {"acknowledged": [tcp_info(one)["acknowledged"] for one in bulk], "carried": network.carried_bytes(net.CLIENTS, 1),
-            "small": answers(dial(), timeout=0.1)}
+    seen = {
+        "acknowledged": [tcp_info(one)["acknowledged"] for one in bulk],
+        "carried": network.carried_bytes(net.CLIENTS, 1),
+        "small": answers(dial(), timeout=0.1),
+    }
     network.heal()
     return seen | {"healed": [(answers(one, b""), unacknowledged(one)) for one in bulk]}
 
@@ -64,7 +69,12 @@ def narrow(network, dial):
 def mtu(network, dial):
     network.mtu(net.CLIENTS, 1)
     old = dial()
-    seen = {"large": answers(old, bytes(9999) + b"?"), "new": answers(dial()), "queued": unacknowledged(old), **tcp_info(old)}
+    seen = {
+        "large": answers(old, bytes(9999) + b"?"),
+        "new": answers(dial()),
+        "queued": unacknowledged(old),
+        **tcp_info(old),
+    }
     network.heal()
     return seen | {"healed": answers(old, b"", timeout=5)}
 
@@ -79,7 +89,9 @@ def silence(network, dial, acknowledged=False):
 
 def play(scene, backend, **options):
     cluster = Cluster(1, network=net.make(backend, clients=True))
-    spawn([sys.executable, "-S", "-c", SERVER, str(cluster[1].client_port)], env={**os.environ, "SIMULATED_MACHINE": "1"})
+    spawn(
+        [sys.executable, "-S", "-c", SERVER, str(cluster[1].client_port)], env={**os.environ, "SIMULATED_MACHINE": "1"}
+    )
     time.sleep(1)
 
     def dial():
@@ -87,4 +99,5 @@ def play(scene, backend, **options):
         assert answers(connection)
         connection.settimeout(None)
         return connection
+
     print(json.dumps(scene(cluster.network, dial, **options)))

@@ -26,8 +26,19 @@ class Links(SimulationTest):
 
     def test_a_large_message_is_resent_and_not_acknowledged(self):
         for backend in BACKENDS:
-            self.assertEqual(self.play("mtu", backend), {"large": False, "new": True, "healed": True, "queued": 10_000,
-                                                         "acknowledged": 1, "resent": 2, "segments": 1 + 7 + 2}, backend)
+            self.assertEqual(
+                self.play("mtu", backend),
+                {
+                    "large": False,
+                    "new": True,
+                    "healed": True,
+                    "queued": 10_000,
+                    "acknowledged": 1,
+                    "resent": 2,
+                    "segments": 1 + 7 + 2,
+                },
+                backend,
+            )
 
     def test_silence_outlasts_healing_and_spares_new_connections(self):
         for backend in BACKENDS:
@@ -56,7 +67,9 @@ class Nemeses(SimulationTest):
         """Returns the lines of the history and the health samples."""
         words = f"test --simulate -w register --faults {fault} --time {seconds} --rate 50 --clients 10 --seed {seed}"
         out, _ = self.harness(f"{words} --network {backend}", VALID)
-        return [list(map(json.loads, (out / name).read_text().splitlines())) for name in ("history.jsonl", "health.jsonl")]
+        return [
+            list(map(json.loads, (out / name).read_text().splitlines())) for name in ("history.jsonl", "health.jsonl")
+        ]
 
     def test_nodes_stay_ready_while_one_entry_fills_all_links(self):
         _, health = self.run_fault("narrow@1-8.5/466", 10, "virtual")
@@ -72,7 +85,9 @@ class Nemeses(SimulationTest):
         words = f"test --simulate -w etcd-register --faults {faults} --time 13 --rate 20 --clients 5 --seed 14"
         out, _ = self.harness(f"{words} --network virtual", VALID)
         samples = map(json.loads, (out / "health.jsonl").read_text().splitlines())
-        slow = [one for one in samples if one["probe"] != "write" and one["at"] < 3e6 and one["until"] - one["at"] > 1.1e6]
+        slow = [
+            one for one in samples if one["probe"] != "write" and one["at"] < 3e6 and one["until"] - one["at"] > 1.1e6
+        ]
         self.assertEqual({one["result"] for one in slow} - {"silent"}, {"unready"})
 
     def test_clients_recover_when_all_connections_go_silent(self):
@@ -80,7 +95,9 @@ class Nemeses(SimulationTest):
         history, _ = self.run_fault("silence@1-4/3", 12, "proxy", seed=12)
         self.assertIn("a proxy still acknowledges", next(line["detail"] for line in history if "fault" in line))
         reads = [line for line in history if line.get("f") == "read"]
-        self.assertIn("fail", {read["type"] for read in reads if read["level"] == "eventual"}, "these need no other node")
+        self.assertIn(
+            "fail", {read["type"] for read in reads if read["level"] == "eventual"}, "these need no other node"
+        )
         self.assertEqual({read["type"] for read in reads if read["invoked"] > 10e6}, {"ok"})
 
 

@@ -11,7 +11,9 @@ SEEDS = range(1, 9)  # Another build times a seed differently.
 
 
 def simulate(faults: str, options: str) -> Trial:
-    return attempt(f"test --simulate -w register --network virtual --rate 60 --clients 10 --time 6 --faults {faults} {options}")
+    return attempt(
+        f"test --simulate -w register --network virtual --rate 60 --clients 10 --time 6 --faults {faults} {options}"
+    )
 
 
 class Mistakes(SimulationTest):
@@ -23,10 +25,15 @@ class Mistakes(SimulationTest):
                     self.assertEqual(done.code, VALID, (done.checkers, done.error))
 
     def test_strangers_reach_the_members_on_each_network(self) -> None:
-        for name, options, checker in (("copy-one", "--network proxy", "nodes"), ("copy-all", "--secure", "nodes"),
-                                       ("foreign-node", "--secure", "identity")):
+        for name, options, checker in (
+            ("copy-one", "--network proxy", "nodes"),
+            ("copy-all", "--secure", "nodes"),
+            ("foreign-node", "--secure", "identity"),
+        ):
             with self.subTest(name):
-                tests = (simulate(f"{name}@0.3-5", f"{options} --control trusted-hello --seed {seed}") for seed in SEEDS)
+                tests = (
+                    simulate(f"{name}@0.3-5", f"{options} --control trusted-hello --seed {seed}") for seed in SEEDS
+                )
                 self.assertTrue(any(done.code == INVALID and checker in done.checkers for done in tests))
 
 

@@ -25,7 +25,9 @@ class Replay(SimulationTest):
         self.assertEqual(result["simulation"], again["simulation"])
         self.assertGreater(result["operations"], 50)
         self.assertLessEqual({"history.jsonl", "node1.log"}, set(records(first)))
-        self.assertEqual([name for name, content in records(first).items() if content != (second / name).read_bytes()], [])
+        self.assertEqual(
+            [name for name, content in records(first).items() if content != (second / name).read_bytes()], []
+        )
         self.assertIn("This run was simulated", (first / "report.html").read_text())
         return result["simulation"]["trace"]
 
@@ -38,7 +40,9 @@ class Replay(SimulationTest):
         self.check_replay("-w etcd-watch -n links,power-loss --network virtual --time 6")
 
     def test_damaged_tables(self):
-        self.check_replay("-w append --network virtual --faults read-glitch@0.1-2,bad-sector@2-3,bad-blocks@3-5 --time 6")
+        self.check_replay(
+            "-w append --network virtual --faults read-glitch@0.1-2,bad-sector@2-3,bad-blocks@3-5 --time 6"
+        )
 
     def test_all_features(self):
         self.check_replay("-w all-features --time 12")
@@ -48,8 +52,12 @@ class Replay(SimulationTest):
         self.assertIn("is not serving the watch", (out / "history.jsonl").read_text())
 
     def test_a_cluster_that_was_down_throughout_is_unknown(self):
-        _, [result] = self.harness("test --simulate -w register --faults outage@0-2 --time 2 --rate 100 --seed 1", UNKNOWN)
-        self.assertEqual((result["coverage"]["faults"], result["coverage"]["crashes"]), ({"outage": 1}, {"power-loss": 3}))
+        _, [result] = self.harness(
+            "test --simulate -w register --faults outage@0-2 --time 2 --rate 100 --seed 1", UNKNOWN
+        )
+        self.assertEqual(
+            (result["coverage"]["faults"], result["coverage"]["crashes"]), ({"outage": 1}, {"power-loss": 3})
+        )
 
     def test_what_cannot_be_simulated_is_rejected(self):
         for options in ("-w neighbours", "-w register --network namespaces", "-w register --endpoints 127.0.0.1:1"):
@@ -57,8 +65,12 @@ class Replay(SimulationTest):
             self.assertIn("cannot be simulated: ", self.said)
 
     def test_wrong_options(self):
-        for options, cause in (("--stop-at 1s --seed 1", "--simulate"), ("--faults kill-one@3-2", "invalid fault"),
-                               ("--faults kill-one@1-3,pause-one@2-4", "overlap"), ("--faults halves@30-31", "--time")):
+        for options, cause in (
+            ("--stop-at 1s --seed 1", "--simulate"),
+            ("--faults kill-one@3-2", "invalid fault"),
+            ("--faults kill-one@1-3,pause-one@2-4", "overlap"),
+            ("--faults halves@30-31", "--time"),
+        ):
             self.harness(f"test -w register {options}", USAGE)
             self.assertIn(cause, self.said)
         out, results = self.harness("search --seeds 1..1000 -n upgrade", UNAVAILABLE)
@@ -71,8 +83,9 @@ class Failures(SimulationTest):
         report, second = html.unescape((first / "report.html").read_text()), self.new_directory()
         commands = re.findall(r"<code>jepsen/run ([^<]* --stop-at \S+)</code>", report)
         self.assertEqual(len(commands), len(result["violations"]))
-        with subprocess.Popen([*RUN, *commands[0].split(), "--out", second], stdin=subprocess.PIPE, stdout=subprocess.PIPE,
-                              text=True) as process:
+        with subprocess.Popen(
+            [*RUN, *commands[0].split(), "--out", second], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+        ) as process:
             pid = next(match[1] for line in process.stdout if (match := re.search(r"node \d +gdb -p (\d+)", line)))
             program, so_far = Path(f"/proc/{pid}/exe").readlink().name, (second / "history.jsonl").read_bytes()
             process.communicate("\n")

@@ -9,13 +9,23 @@ from harness.everyday.crowd import load
 from harness.simulation.conditions import Conditions
 from simulation_support import SimulationTest
 
-CONDITIONS = Conditions(seed=1, preempt_one_in=128, stall_one_in=1 << 30, slow_thread="", slow_one_in=0, latency_us=100,
-                        sync_us=400, window=load.TCP_WINDOW)
+CONDITIONS = Conditions(
+    seed=1,
+    preempt_one_in=128,
+    stall_one_in=1 << 30,
+    slow_thread="",
+    slow_one_in=0,
+    latency_us=100,
+    sync_us=400,
+    window=load.TCP_WINDOW,
+)
 
 
 def crowd_of(transport, writes):
     """Several kinds of reply share a crowd, because filling the pool takes over a second of CPU time."""
-    cells = tuple((transport, reply) for its, reply in load.CELLS if its == transport and (reply in load.WRITES) == writes)
+    cells = tuple(
+        (transport, reply) for its, reply in load.CELLS if its == transport and (reply in load.WRITES) == writes
+    )
     return load.Crowd(cells, *load.SHAPES[0], seconds=3, compacts=writes)
 
 
@@ -28,7 +38,9 @@ class Replies(SimulationTest):
             with self.subTest(str(crowd)):
                 self.assertEqual({call["call"]: call["error"] for call in seen["calls"] if call["error"]}, {})
                 self.assertEqual(len(seen["calls"]), len(crowd.requests()))
-                self.assertEqual(seen["executed"], {call["key"]: 1 for call in seen["calls"] if call["call"] in load.WRITES})
+                self.assertEqual(
+                    seen["executed"], {call["key"]: 1 for call in seen["calls"] if call["call"] in load.WRITES}
+                )
                 self.assertGreater(seen["peak"], 0.5, "the crowd no longer makes memory scarce")
                 self.assertLessEqual(seen["resident"], load.SMALLEST_MEMORY)
                 self.assertEqual(seen["left"], {})

@@ -12,7 +12,18 @@ from unittest import mock
 
 import nemesis
 from cluster import wait_until
-from harness import BUG, HarnessError, INTERRUPTED, INVALID, UNAVAILABLE, UNKNOWN, USAGE, VALID, command_line, plan as plans
+from harness import (
+    BUG,
+    HarnessError,
+    INTERRUPTED,
+    INVALID,
+    UNAVAILABLE,
+    UNKNOWN,
+    USAGE,
+    VALID,
+    command_line,
+    plan as plans,
+)
 from harness.simulation import launcher, search
 from harness.simulation.trial import Trial
 from harness.timed_search import failures, page, recipes, rotation, summary, views
@@ -32,11 +43,23 @@ class Rotation(unittest.TestCase):
         for period in range(3):
             tests = planned(first=period * rotation.PERIOD + 1)
             self.assertEqual({plan.workload for plan in tests}, set(search.all_workloads()))
-            self.assertEqual(set(nemesis.REGISTRY) - {name for plan in tests for name in plan.nemeses},
-                             {"boot-slow", "upgrade", "upgrade-trial"})
+            self.assertEqual(
+                set(nemesis.REGISTRY) - {name for plan in tests for name in plan.nemeses},
+                {"boot-slow", "upgrade", "upgrade-trial"},
+            )
             commands = "\n".join(f"{summary.command_of(plan)} " for plan in tests)
-            for words in ("--nodes 3", "--nodes 4", "--nodes 5", "--learners 1", "--lease-reads on", "--profile", "--value-bytes",
-                          "--batch-bytes 1 ", "--election-timeout", "--timeout 2s"):
+            for words in (
+                "--nodes 3",
+                "--nodes 4",
+                "--nodes 5",
+                "--learners 1",
+                "--lease-reads on",
+                "--profile",
+                "--value-bytes",
+                "--batch-bytes 1 ",
+                "--election-timeout",
+                "--timeout 2s",
+            ):
                 self.assertIn(words, commands)
 
     def test_recipes_name_what_exists(self):
@@ -54,15 +77,23 @@ class Rotation(unittest.TestCase):
 
     def test_given_options_stay_even_if_they_are_the_defaults(self):
         tests = planned("--nodes 3 --learners 0 --lease-reads off --time 20 --rate 500 --timeout 1s -n halves")
-        self.assertEqual({(one.nodes, one.shape.lease_reads, one.seconds, one.rate, one.timeout, *one.nemeses) for one in tests},
-                         {(3, "off", 20, 500, 1, "halves")})
+        self.assertEqual(
+            {(one.nodes, one.shape.lease_reads, one.seconds, one.rate, one.timeout, *one.nemeses) for one in tests},
+            {(3, "off", 20, 500, 1, "halves")},
+        )
 
     def test_a_given_profile_keeps_the_proxy(self):
         self.assertEqual({plan.network for plan in planned("--profile regions -w all-features")}, {"proxy"})
 
     def test_choices_give_way_to_given_options(self):
-        for words in ("--lease-reads on --learners 1", "--profile regions", "-n boot-jump,star", "--nodes 1 --hold 30s",
-                      "--secure", "--nodes 9 --time 5"):
+        for words in (
+            "--lease-reads on --learners 1",
+            "--profile regions",
+            "-n boot-jump,star",
+            "--nodes 1 --hold 30s",
+            "--secure",
+            "--nodes 9 --time 5",
+        ):
             for plan in planned(words)[::5]:
                 plans.check(plan, plan.nemeses)
                 self.assertEqual(plans.unsuitable(plan, plan.nemeses), {}, words)
@@ -75,11 +106,15 @@ class Search(SimulationTest):
             return command_line.main([*words.split(), "--out", self.new_directory()]), said.getvalue()
 
     def test_the_first_violation_ends_it_and_replays(self):
-        out, [result] = self.harness(f"search --for 1h --seeds 1..9 --fail-fast -w watch --control watch-twice {SHORT}", INVALID)
+        out, [result] = self.harness(
+            f"search --for 1h --seeds 1..9 --fail-fast -w watch --control watch-twice {SHORT}", INVALID
+        )
         failed = result["failures"][0]
         self.assertIn(failed["command"], self.said)
-        self.assertIn("Ordered, exactly-once watches",
-                      [row["name"] for row in result["properties"] if row["result"] == "violated"])
+        self.assertIn(
+            "Ordered, exactly-once watches",
+            [row["name"] for row in result["properties"] if row["result"] == "violated"],
+        )
         self.assertIn(f"seed-{failed['seed']}/report.html", (out / "summary.html").read_text())
         self.assertTrue((out / f"seed-{failed['seed']}/report.html").exists())
         _, [again] = self.harness(" ".join(failed["args"]), INVALID)
@@ -87,10 +122,16 @@ class Search(SimulationTest):
 
     def test_an_interruption_keeps_the_results(self):
         out = self.new_directory()
-        words = f"search --for 1h --seeds 1..99999 -w mixed --learners 1 --value-bytes 16KiB --batch-bytes 1 {SHORT} --json"
-        with subprocess.Popen([*RUN, *words.split(), "--out", out], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as process:
+        words = (
+            f"search --for 1h --seeds 1..99999 -w mixed --learners 1 --value-bytes 16KiB --batch-bytes 1 {SHORT} --json"
+        )
+        with subprocess.Popen(
+            [*RUN, *words.split(), "--out", out], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
+        ) as process:
             try:
-                wait_until(lambda: (out / "tests.jsonl").exists() or process.poll() is not None, 1000, "no test has finished")
+                wait_until(
+                    lambda: (out / "tests.jsonl").exists() or process.poll() is not None, 1000, "no test has finished"
+                )
             finally:
                 process.send_signal(signal.SIGTERM)
             result = json.loads(process.communicate()[0])
@@ -99,10 +140,14 @@ class Search(SimulationTest):
         self.assertEqual(result["tests"], len((out / "tests.jsonl").read_text().splitlines()))
         self.assertIn("kill-all", result["not_exercised"]["faults"])
         self.assertGreater(result["situations"]["voters-changed"], 0)
-        self.assertEqual({path.name for path in out.iterdir()}, {"summary.json", "summary.html", "tests.jsonl", "example"})
+        self.assertEqual(
+            {path.name for path in out.iterdir()}, {"summary.json", "summary.html", "tests.jsonl", "example"}
+        )
         self.assertIn('href="example/report.html"', (out / "summary.html").read_text())
         self.assertTrue((out / "example/report.html").exists())
-        self.assertLessEqual({"writes", "strong", "eventual"}, {row["level"] for row in result["service"] if row["served"]})
+        self.assertLessEqual(
+            {"writes", "strong", "eventual"}, {row["level"] for row in result["service"] if row["served"]}
+        )
 
     def test_the_time_ends_a_running_test_and_no_test_is_no_proof(self):
         with mock.patch.object(summary, "OVERDUE_SECONDS", 0):
@@ -133,8 +178,11 @@ class Search(SimulationTest):
         self.assertIn("a replay may differ", said)
 
     def test_every_simulation_falls_back(self):
-        for words, expected in (("test --simulate --seed 1", INVALID), ("search --seeds 1 --jobs 1", INVALID),
-                                ("test --simulate --seed 1 --stop-at 1s", UNAVAILABLE)):
+        for words, expected in (
+            ("test --simulate --seed 1", INVALID),
+            ("search --seeds 1 --jobs 1", INVALID),
+            ("test --simulate --seed 1 --stop-at 1s", UNAVAILABLE),
+        ):
             with mock.patch.object(launcher, "probe", side_effect=[HarnessError("forbidden"), None]):
                 code, said = self.in_process(f"{words} -w watch --control watch-twice {SHORT}")
             self.assertEqual(code, expected, said)
@@ -162,7 +210,11 @@ class Search(SimulationTest):
         self.assertEqual((total.code, total.to_json()["failures"][0]["seed"]), (INVALID, 100))
 
     def test_only_a_few_idle_tests_are_excused(self):
-        for checker, valid_tests, code in (("operations", 10, VALID), ("operations", 9, UNKNOWN), ("verify", 10, UNKNOWN)):
+        for checker, valid_tests, code in (
+            ("operations", 10, VALID),
+            ("operations", 9, UNKNOWN),
+            ("verify", 10, UNKNOWN),
+        ):
             total, plan = summary.Summary(), plans.Plan("register")
             results = {"checkers": [{"name": checker, "valid": "unknown", "checked": 0}]}
             for tried in [Trial(plan, UNKNOWN, (checker,), results=results), *[Trial(plan, VALID)] * valid_tests]:

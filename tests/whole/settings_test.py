@@ -23,10 +23,13 @@ EXCUSED = {
     "they only identify or locate a node": "id cluster cluster-name data-dir client-addr http-addr advertise-etcd-addr",
     "they start a new history, and a test has one": "bootstrap dev restore recover-alone",
     "it disables features that the workloads use": "hold-feature-version",
-    "they decide who may connect":
-        "insecure tls tls-clients http-allowed-hosts etcd-tls-authority etcd-tls-certificate etcd-tls-key etcd-token-ttl",
-    "their only effect is to reject requests":
-        "max-connections max-etcd-connections max-http-streams etcd-max-txn-ops max-idempotency-bytes min-free-bytes",
+    "they decide who may connect": (
+        "insecure tls tls-clients http-allowed-hosts etcd-tls-authority etcd-tls-certificate etcd-tls-key "
+        "etcd-token-ttl"
+    ),
+    "their only effect is to reject requests": (
+        "max-connections max-etcd-connections max-http-streams etcd-max-txn-ops max-idempotency-bytes min-free-bytes"
+    ),
     "they change replies by design": "etcd-serializable etcd-version",
     "the availability check expects a slow leader to give way": "hand-over-when-slow",
     "the harness starts verifications itself, to judge their results": "verify-interval",
@@ -45,14 +48,19 @@ class Settings(unittest.TestCase):
         flags = re.findall(r"^ {1,10}(?:-\w, *)?--([a-z-]+)", quorated("--help").stdout, re.MULTILINE)
         tests = [dict(zip(words[::2], words[1::2])) for words in SEEDED]
         seeded = [flag for flag in flags if len({test.get(f"--{flag}") for test in tests}) > 1]
-        self.assertCountEqual(flags, seeded + " ".join([*VARIED_ELSEWHERE.values(), *EXCUSED.values()]).split(),
-                              "vary a new flag in jepsen/harness/simulation/server_settings.py, or excuse it here")
+        self.assertCountEqual(
+            flags,
+            seeded + " ".join([*VARIED_ELSEWHERE.values(), *EXCUSED.values()]).split(),
+            "vary a new flag in jepsen/harness/simulation/server_settings.py, or excuse it here",
+        )
 
     def test_the_other_files_set_their_flags(self):
         for path, flags in VARIED_ELSEWHERE.items():
             source = (ROOT / "jepsen" / path).read_text()
             for flag in flags.split():
-                self.assertTrue(f'"--{flag}"' in source or f'"QUORATE_{flag.upper().replace("-", "_")}"' in source, (path, flag))
+                self.assertTrue(
+                    f'"--{flag}"' in source or f'"QUORATE_{flag.upper().replace("-", "_")}"' in source, (path, flag)
+                )
 
     def test_the_server_accepts_the_combinations(self):
         for words in SEEDED:

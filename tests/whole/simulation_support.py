@@ -38,7 +38,9 @@ class SimulationTest(unittest.TestCase):
     def harness(self, words, code, program=RUN, **options):
         """Returns the directory of the results, and the lines of JSON."""
         out = self.new_directory()
-        done = subprocess.run([*program, *words.split(), "--json", "--out", out], capture_output=True, text=True, **options)
+        done = subprocess.run(
+            [*program, *words.split(), "--json", "--out", out], capture_output=True, text=True, **options
+        )
         self.assertEqual(done.returncode, code, done.stderr)
         self.said = done.stderr
         return out, [json.loads(line) for line in done.stdout.splitlines()]

@@ -37,12 +37,14 @@ PARTITION_TESTS = {
     "-w idempotent --secure --faults kill-all@1-2 --time 4": "idempotent-write-repeated log-replayed",
     "-w append --control small-allowances --faults none --time 2": "write-deferred",
     "-w expiry --read strong-local --nodes 1 --faults pause-leader@2-4.5 --time 6": "cluster-clock-gap local-read-withdrawn",
-    "-w global --rate 200 --faults isolate-leader@1-3,rolling-restart@3.5-6 --time 7":
-        "local-read-old-anchor local-read-under-notice notice-outlives-term notice-restored",
-    "-w mixed --value-bytes 16384 --faults small-logs@0-8,kill-all@4-5 --time 8":
-        "flush read-from-table separate-value-read changes-restored",
+    "-w global --rate 200 --faults isolate-leader@1-3,rolling-restart@3.5-6 --time 7": (
+        "local-read-old-anchor local-read-under-notice notice-outlives-term notice-restored"
+    ),
+    "-w mixed --value-bytes 16384 --faults small-logs@0-8,kill-all@4-5 --time 8": (
+        "flush read-from-table separate-value-read changes-restored"
+    ),
     "-w etcd-watch --faults none --time 8": "etcd-reader-stalled etcd-watch-overtaken etcd-watch-catches-up etcd-watch-compacted "
-                                            "etcd-read-after-report cached-record-deleted values-swept",
+    "etcd-read-after-report cached-record-deleted values-swept",
     "-w etcd-lease --faults none --time 6": "etcd-lock-contended etcd-waiter-lost-key",
     "-w library -n shaky-clients,apply-pauses --time 32": " ".join(OF_CLIENTS - AFTER_LONG_OUTAGE),
     "-w library --faults pause-leader@1-2,kill-all@2.1-7 --time 9": " ".join(AFTER_LONG_OUTAGE),
@@ -51,7 +53,8 @@ PARTITION_TESTS = {
 SIMULATOR_TESTS = (
     *(f"--profile {name}" for name in ("general", "members", "leases", "snapshots", "slow-tails", "past-reads")),
     # These numbers in tests/sim/plan/crash_points.cc crash a node as it names a segment, and as it repairs its database.
-    "--crash-points --crash-at 5", "--crash-points --crash-at 60",
+    "--crash-points --crash-at 5",
+    "--crash-points --crash-at 60",
 )
 FROM_PARTITION_TESTS = {name for names in PARTITION_TESTS.values() for name in names.split()}
 
@@ -85,19 +88,29 @@ class Counters(unittest.TestCase):
 
 class Coverage(SimulationTest):
     def partition_test(self, options, seed):
-        out, _ = self.harness(f"test --simulate --network virtual --rate 60 --clients 10 --seed {seed} {options}", VALID)
+        out, _ = self.harness(
+            f"test --simulate --network virtual --rate 60 --clients 10 --seed {seed} {options}", VALID
+        )
         return json.loads((out / "results.json").read_text())["situations"]
 
     def simulate(self, options, variables):
-        done = subprocess.run([BIN / "quorate-sim", "--jobs", "1", *options.split()], env=os.environ | variables,
-                              capture_output=True, text=True)
+        done = subprocess.run(
+            [BIN / "quorate-sim", "--jobs", "1", *options.split()],
+            env=os.environ | variables,
+            capture_output=True,
+            text=True,
+        )
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
         return done.stdout
 
     def simulator_test(self, options, number):
         directory, last = self.new_directory(), number * SEEDS_PER_ROUND
         self.simulate(f"{options} --seeds {last - SEEDS_PER_ROUND + 1}..{last}", situations.create_counters(directory))
-        return {name: count for name, count in situations.read_counters(directory).items() if name not in FROM_PARTITION_TESTS}
+        return {
+            name: count
+            for name, count in situations.read_counters(directory).items()
+            if name not in FROM_PARTITION_TESTS
+        }
 
     def scripted_test(self, name):
         source = (ROOT / f"tests/whole/{name}.py").read_text()
@@ -129,7 +142,9 @@ class Coverage(SimulationTest):
 
     def test_counting_changes_no_event(self):
         directory, options = self.new_directory(), "--profile members --seed 1 --trace"
-        counted, plain = (self.simulate(options, variables) for variables in (situations.create_counters(directory), {}))
+        counted, plain = (
+            self.simulate(options, variables) for variables in (situations.create_counters(directory), {})
+        )
         self.assertTrue(any(situations.read_counters(directory).values()))
         self.assertTrue(counted == plain, "the traces differ")
 

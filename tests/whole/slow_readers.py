@@ -22,14 +22,21 @@ def observe(node, crowd):
     data.store(crowd, node.etcd_address)
     addresses = readers.Addresses(node.host, node.client_port, node.http_port, node.etcd_port)
     with concurrent.futures.ThreadPoolExecutor(1) as thread, node.poller() as poller:
-        running = thread.submit(readers.run, crowd, addresses, DEADLINE, lambda **call: calls.append({"at": now(), **call}), now)
+        running = thread.submit(
+            readers.run, crowd, addresses, DEADLINE, lambda **call: calls.append({"at": now(), **call}), now
+        )
         time.sleep(readers.WARM_UP)
         while concurrent.futures.wait([running], 0.5).not_done:
             peak = max(peak, pool.used_share(poller.http("/metrics")[1]))
         running.result()
     status = Path(f"/proc/{node.process.pid}/status").read_text()
-    return {"calls": calls, "peak": peak, "left": pool.left_after_draining(node),
-            "executed": data.executions(crowd, node.etcd_address), "resident": int(re.search(r"VmHWM:\s*(\d+)", status)[1]) << 10}
+    return {
+        "calls": calls,
+        "peak": peak,
+        "left": pool.left_after_draining(node),
+        "executed": data.executions(crowd, node.etcd_address),
+        "resident": int(re.search(r"VmHWM:\s*(\d+)", status)[1]) << 10,
+    }
 
 
 def main(crowds):

@@ -29,8 +29,10 @@ SCENES = {
 class Stories(SimulationTest):
     def assert_reaches(self, situation, faults, seconds, options=""):
         for seed in SEEDS:
-            words = (f"test --simulate -w register --network virtual --rate 60 --clients 10 --seed {seed} "
-                     f"--faults {faults} --time {seconds + 1} {options}")
+            words = (
+                f"test --simulate -w register --network virtual --rate 60 --clients 10 --seed {seed} "
+                f"--faults {faults} --time {seconds + 1} {options}"
+            )
             done = attempt(words)
             self.assertEqual(done.code, VALID, (words, done.checkers, done.error))
             if done.results["situations"][situation]:
@@ -43,8 +45,10 @@ class Stories(SimulationTest):
                 self.assert_reaches(situation, f"{name}@0.3-{seconds}", seconds, options)
 
     def test_a_stale_leader_exposes_unconfirmed_reads(self):
-        words = ("test --simulate -w register --network virtual --rate 150 --clients 60 --timeout 0.5s "
-                 "--faults stale-leader@0.3-5 --time 6 --control unconfirmed-read")
+        words = (
+            "test --simulate -w register --network virtual --rate 150 --clients 60 --timeout 0.5s "
+            "--faults stale-leader@0.3-5 --time 6 --control unconfirmed-read"
+        )
         tests = (attempt(f"{words} --seed {seed}") for seed in SEEDS)
         self.assertTrue(any(done.code == INVALID and "strong" in done.checkers for done in tests))
 
@@ -55,12 +59,18 @@ class Stories(SimulationTest):
         words = "test --simulate -w watch --network virtual --rate 40 --seed 1 --faults cut-clients@1-14/15 --time 17"
         out, _ = self.harness(words, VALID)
         history = list(map(json.loads, (out / "history.jsonl").read_text().splitlines()))
-        self.assertRegex(next(line["detail"] for line in history if "fault" in line), "at site . are cut from node 1, 2, 3")
+        self.assertRegex(
+            next(line["detail"] for line in history if "fault" in line), "at site . are cut from node 1, 2, 3"
+        )
         self.assertLessEqual({"ok", "fail"}, {line["type"] for line in history if 3e6 < line.get("returned", 0) < 13e6})
 
     def test_clients_repeat_writes_whose_replies_were_dropped(self):
-        self.assert_reaches("write-repeated", "cut-clients@0.3-1,cut-clients@1.3-2,cut-clients@2.3-3", 3,
-                            "-w append --timeout 8s --network proxy")
+        self.assert_reaches(
+            "write-repeated",
+            "cut-clients@0.3-1,cut-clients@1.3-2,cut-clients@2.3-3",
+            3,
+            "-w append --timeout 8s --network proxy",
+        )
 
 
 if __name__ == "__main__":

@@ -39,7 +39,9 @@ def measured(*rows):
 def tried(seed, faults=(), checker=None, detail="wrong"):
     rows = [{"name": checker or "strong", "valid": not checker, "checked": 1, "detail": detail}]
     results = {"checkers": rows, "coverage": {"faults": dict.fromkeys(faults, 2)}}
-    return Trial(Plan("register", seed=seed), INVALID if checker else VALID, (checker,) if checker else (), results=results)
+    return Trial(
+        Plan("register", seed=seed), INVALID if checker else VALID, (checker,) if checker else (), results=results
+    )
 
 
 def summed(tests, *tallies):
@@ -53,31 +55,73 @@ def summed(tests, *tallies):
 
 class Service(unittest.TestCase):
     def test_each_operation_belongs_to_one_row(self):
-        faults = (fault("halves", 2, 6), fault("clock-jump", 4, 8), fault("small-logs", 20, None), fault("kill-one", 22, 24),
-                  fault("duel", 40, 42, missed=True))
-        for at, name in ((1, "none"), (3, "halves"), (5, "several"), (7, "clock-jump"), (9, "recovery"), (14, "none"),
-                         (21, "small-logs"), (23, "kill-one"), (25, "recovery"), (30, "small-logs"), (41, "recovery")):
+        faults = (
+            fault("halves", 2, 6),
+            fault("clock-jump", 4, 8),
+            fault("small-logs", 20, None),
+            fault("kill-one", 22, 24),
+            fault("duel", 40, 42, missed=True),
+        )
+        for at, name in (
+            (1, "none"),
+            (3, "halves"),
+            (5, "several"),
+            (7, "clock-jump"),
+            (9, "recovery"),
+            (14, "none"),
+            (21, "small-logs"),
+            (23, "kill-one"),
+            (25, "recovery"),
+            (30, "small-logs"),
+            (41, "recovery"),
+        ):
             self.assertEqual(list(measured(*faults, write(at))), [(name, "writes", False)], at)
         self.assertEqual(list(measured(*faults, write(1, returned=3 * SECOND))), [("halves", "writes", False)])
 
     def test_a_failed_comparison_is_served_and_an_unknown_outcome_is_not(self):
-        found = measured(write(1), write(2, type="fail", error={"code": "COMPARE_FAILED"}), write(3, type="info", returned=None),
-                         write(4, type="fail", error={"code": "NO_LEADER"}))
+        found = measured(
+            write(1),
+            write(2, type="fail", error={"code": "COMPARE_FAILED"}),
+            write(3, type="info", returned=None),
+            write(4, type="fail", error={"code": "NO_LEADER"}),
+        )
         self.assertEqual(found, {("none", "writes", False): Tally(4, 2)})
 
     def test_staleness_by_level(self):
-        found = measured(write(1, revision=2), read(4, "eventual"), read(2, "eventual"), read(9, "eventual", node=3),
-                         read(5, "strong", 2), read(5, "strong", type="fail", local=True))
-        self.assertEqual({group[1:]: tally for group, tally in found.items()}, {
-            ("writes", False): Tally(1, 1), ("eventual", False): Tally(2, 2, 3 * SECOND), ("strong", False): Tally(1, 1, 0),
-            ("eventual", True): Tally(1, 1, 8 * SECOND), ("strong-local", False): Tally(1, 0)})
+        found = measured(
+            write(1, revision=2),
+            read(4, "eventual"),
+            read(2, "eventual"),
+            read(9, "eventual", node=3),
+            read(5, "strong", 2),
+            read(5, "strong", type="fail", local=True),
+        )
+        self.assertEqual(
+            {group[1:]: tally for group, tally in found.items()},
+            {
+                ("writes", False): Tally(1, 1),
+                ("eventual", False): Tally(2, 2, 3 * SECOND),
+                ("strong", False): Tally(1, 1, 0),
+                ("eventual", True): Tally(1, 1, 8 * SECOND),
+                ("strong-local", False): Tally(1, 0),
+            },
+        )
 
     def test_mirrors_and_calls_that_do_not_wait_are_left_out(self):
-        self.assertEqual(measured(read(1, "bounded", on_unmet="serve"), read(1, "bounded", on_unmet="refuse"),
-                                  read(1, "eventual", certificate={"index": 1}), write(1, impatient=True)), {})
+        self.assertEqual(
+            measured(
+                read(1, "bounded", on_unmet="serve"),
+                read(1, "bounded", on_unmet="refuse"),
+                read(1, "eventual", certificate={"index": 1}),
+                write(1, impatient=True),
+            ),
+            {},
+        )
 
     def test_reads_of_the_past_and_fenced_writes_are_left_out(self):
-        self.assertEqual(measured(read(1, "eventual", as_of=1), write(1, type="fail", error={"code": "SESSION_EXPIRED"})), {})
+        self.assertEqual(
+            measured(read(1, "eventual", as_of=1), write(1, type="fail", error={"code": "SESSION_EXPIRED"})), {}
+        )
 
 
 class Views(unittest.TestCase):
@@ -92,14 +136,18 @@ class Views(unittest.TestCase):
 
     def test_a_family_adds_up_its_faults_and_never_rounds_up_to_all(self):
         halves, star = (Group(name, "eventual", False) for name in ("halves", "star"))
-        result = summed([], {halves: Tally(5000, 5000, 2 * SECOND)}, {halves: Tally(4000, 4000, 5), star: Tally(1000, 999, 7)})
+        result = summed(
+            [], {halves: Tally(5000, 5000, 2 * SECOND)}, {halves: Tally(4000, 4000, 5), star: Tally(1000, 999, 7)}
+        )
         [row] = [row for row in charts.service(result, pinned=False).split("<tr") if ">Partitions<" in row]
         self.assertRegex(row, r">99\.9%<.*of 10,000.*>2 s stale")
 
     def test_the_grid_counts_tests_and_a_violation_marks_its_cell(self):
         result = summed([tried(1), tried(2, ["halves", "star"]), tried(3, ["star"], "strong")])
-        self.assertEqual(result["grid"], {"register": {
-            "none": {"valid": 1}, "halves": {"valid": 1}, "star": {"valid": 1, "invalid": 1}}})
+        self.assertEqual(
+            result["grid"],
+            {"register": {"none": {"valid": 1}, "halves": {"valid": 1}, "star": {"valid": 1, "invalid": 1}}},
+        )
         self.assertIn('class="invalid" title="register, star: 1 valid, 1 invalid"', charts.grid(result))
 
     def test_the_names_of_other_nemeses_and_the_details_stay_text(self):
@@ -109,8 +157,10 @@ class Views(unittest.TestCase):
         self.assertIn(f">{families.OTHER}<", shown)
 
     def test_the_families_name_existing_modules(self):
-        self.assertLessEqual({f"nemesis.{module}" for modules in families.MODULES.values() for module in modules},
-                             {kind.__module__ for kind in nemesis.REGISTRY.values()})
+        self.assertLessEqual(
+            {f"nemesis.{module}" for modules in families.MODULES.values() for module in modules},
+            {kind.__module__ for kind in nemesis.REGISTRY.values()},
+        )
 
 
 if __name__ == "__main__":

@@ -38,7 +38,9 @@ class Unprivileged(unittest.TestCase):
         return launcher.run(["-c", script], of_seed(1), self.out, on_poll, source=ROOT, root=self.out / "root")
 
     def test_time_is_virtual_for_a_child_without_variables(self):
-        ended = self.simulate("import os, sys; os.waitpid(os.posix_spawn('/bin/sleep', ['sleep', '86400'], {}), 0); sys.exit(7)")
+        ended = self.simulate(
+            "import os, sys; os.waitpid(os.posix_spawn('/bin/sleep', ['sleep', '86400'], {}), 0); sys.exit(7)"
+        )
         self.assertEqual((ended.code, round(ended.seconds)), (7, 86400))
 
     def test_an_orphan_ends_with_the_simulation(self):

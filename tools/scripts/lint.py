@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Check source files with clang-format, clang-tidy, flake8, mypy, ShellCheck and ESLint. Run it with ./run lint.
+"""Check source files with clang-format, clang-tidy, Black, flake8, mypy, ShellCheck and ESLint. Run it with ./run lint.
 
 Every file tracked by git is checked, except the older files listed in lint_exempt.txt.
 Outside a git checkout, all checks are skipped.
@@ -28,12 +28,25 @@ ESLINT_SETTINGS = ROOT / "tools/scripts/eslint"
 NODE_MODULES = ROOT / "build/eslint/node_modules"  # installed by dependencies.sh
 ESLINT = str(NODE_MODULES / ".bin/eslint")
 VERSIONS = {
-    "clang-format-14": "version 14.", lint_tidy.CLANG_TIDY: "version 22.", "flake8": "5.0", "mypy": "mypy 1.0",
+    "clang-format-14": "version 14.",
+    lint_tidy.CLANG_TIDY: "version 22.",
+    "black": "black, 23.1.",
+    "flake8": "5.0",
+    "mypy": "mypy 1.0",
     "shellcheck": "version: 0.9.",
-    ESLINT: json.loads((ESLINT_SETTINGS / "package.json").read_text("utf-8"))["devDependencies"]["eslint"]}
+    ESLINT: json.loads((ESLINT_SETTINGS / "package.json").read_text("utf-8"))["devDependencies"]["eslint"],
+}
+BLACK = ("black", "--line-length=120")
 SHELL_SHEBANG = re.compile(rb"#!.*\b(ba|da)?sh\b")
 # The scripts use `local name=` for an empty variable (SC1007), and `a && b || die` for a failure of either (SC2015).
-SHELLCHECK = ("shellcheck", "--norc", "--format=gcc", "--external-sources", "--source-path=SCRIPTDIR", "--exclude=SC1007,SC2015")
+SHELLCHECK = (
+    "shellcheck",
+    "--norc",
+    "--format=gcc",
+    "--external-sources",
+    "--source-path=SCRIPTDIR",
+    "--exclude=SC1007,SC2015",
+)
 
 
 class Skipped(Exception):
@@ -87,6 +100,12 @@ def check_format(root: Path, files: list[Path]) -> str:
     return findings(root, "clang-format-14", "--dry-run", "--Werror", *files) if files else ""
 
 
+def check_python_format(root: Path, files: list[Path]) -> str:
+    files = [file for file in files if file.suffix == ".py"]
+    found = findings(root, *BLACK, "--check", *files) if files else ""
+    return found and f"{found}\nFormat those files with: {' '.join(BLACK)} FILE..."
+
+
 def check_python(root: Path, files: list[Path]) -> str:
     files = [file for file in files if file.suffix == ".py"]
     return findings(root, "flake8", *files) if files else ""
@@ -123,8 +142,14 @@ def check_code(root: Path, files: list[Path], build: Path = BUILD) -> str:
 
 
 CHECKS: dict[str, Callable[[Path, list[Path]], str]] = {
-    "clang-format-14": check_format, "flake8": check_python, "mypy": check_types, "shellcheck": check_shell,
-    ESLINT: check_javascript, lint_tidy.CLANG_TIDY: check_code}
+    "clang-format-14": check_format,
+    "black": check_python_format,
+    "flake8": check_python,
+    "mypy": check_types,
+    "shellcheck": check_shell,
+    ESLINT: check_javascript,
+    lint_tidy.CLANG_TIDY: check_code,
+}
 
 
 def main() -> int:

@@ -59,8 +59,10 @@ class Includes:
         """The hashes of a source and its headers, by path. The hash of a system header also covers all that it includes."""
         directories += self._system_directories
         external = tuple(directory for directory in directories if not f"{directory}/".startswith(self._prefix))
-        return {file: self._hashes[file] if file.startswith(self._prefix) else self._system_hash(file, external)
-                for file in self._reachable(source, directories, self._prefix)}
+        return {
+            file: self._hashes[file] if file.startswith(self._prefix) else self._system_hash(file, external)
+            for file in self._reachable(source, directories, self._prefix)
+        }
 
     def are_unchanged(self, files: Iterable[str]) -> bool:
         """Whether the files still have the content that inputs() saw."""
@@ -92,7 +94,10 @@ class Includes:
             self._hashes[file] = hashlib.sha256(content).hexdigest()
             self._directives[file] = INCLUDE.findall(content)
         if (file, directories) not in self._included:
-            candidates = (os.path.join(directory, os.fsdecode(name)) for quote, name in self._directives[file]
-                          for directory in (directories if quote == b"<" else (os.path.dirname(file), *directories)))
+            candidates = (
+                os.path.join(directory, os.fsdecode(name))
+                for quote, name in self._directives[file]
+                for directory in (directories if quote == b"<" else (os.path.dirname(file), *directories))
+            )
             self._included[file, directories] = {os.path.normpath(path) for path in candidates if os.path.isfile(path)}
         return self._included[file, directories]

@@ -25,7 +25,9 @@ class Command:
 
     @property
     def directories(self) -> tuple[str, ...]:
-        return tuple(flag.removeprefix(option) for flag in self.flags for option in DIRECTORY_OPTIONS if flag.startswith(option))
+        return tuple(
+            flag.removeprefix(option) for flag in self.flags for option in DIRECTORY_OPTIONS if flag.startswith(option)
+        )
 
     def sources(self) -> list[Path]:
         if not self.is_unity:

@@ -15,9 +15,14 @@ from lint_cache import Cache, Includes, digest
 from lint_commands import Command, infer_command, read_commands
 
 CLANG_TIDY = "clang-tidy-22"
-OPTIONS = ("--quiet", "--config-file=.clang-tidy", "--header-filter=.*",
-           # Boost 1.74 does not detect Clang's support for standard coroutines.
-           "--extra-arg=-DBOOST_ASIO_HAS_CO_AWAIT", "--extra-arg=-DBOOST_ASIO_HAS_STD_COROUTINE")
+OPTIONS = (
+    "--quiet",
+    "--config-file=.clang-tidy",
+    "--header-filter=.*",
+    # Boost 1.74 does not detect Clang's support for standard coroutines.
+    "--extra-arg=-DBOOST_ASIO_HAS_CO_AWAIT",
+    "--extra-arg=-DBOOST_ASIO_HAS_STD_COROUTINE",
+)
 PROGRESS_SECONDS = 10.0
 FINDING_START = re.compile(r"(?m)^(?=(?:\S.*: )?error: )")
 REDUNDANT_INITIALIZER = re.compile(r"(.+):(\d+):(\d+): error: initializer for member '(\w+)' is redundant ")
@@ -35,8 +40,12 @@ class Source:
 def describe_tool() -> tuple[str, tuple[str, ...]]:
     """The version of clang-tidy, with its package revision, and its built-in include directories."""
     with tempfile.NamedTemporaryFile(suffix=".cc") as empty:
-        output = subprocess.run([CLANG_TIDY, "--config={Checks: 'misc-static-assert'}", empty.name, "--", "-v"],
-                                capture_output=True, text=True, check=True).stderr
+        output = subprocess.run(
+            [CLANG_TIDY, "--config={Checks: 'misc-static-assert'}", empty.name, "--", "-v"],
+            capture_output=True,
+            text=True,
+            check=True,
+        ).stderr
     version = re.findall(r"(?m)^.*clang version.*\nTarget: .*", output)[0]
     return version, tuple(os.path.realpath(directory) for directory in re.findall(r"(?m)^ (/.*)$", output))
 
@@ -52,12 +61,16 @@ def find_sources(root: Path, files: list[Path], build: Path, includes: Includes,
         command = commands.get(path) or infer_command(path, commands, root)
         inputs = includes.inputs(str(path), command.directories)
         flags = [root_prefix.sub(r"\1.", flag) for flag in command.flags]
-        contents = sorted(f"{file.removeprefix(f'{root}/')} {file in wanted} {content}" for file, content in inputs.items())
+        contents = sorted(
+            f"{file.removeprefix(f'{root}/')} {file in wanted} {content}" for file, content in inputs.items()
+        )
         key = digest([settings, str(path.relative_to(root)), str(command.is_unity), *flags, *contents])
         return Source(path, command, frozenset(inputs), wanted.intersection(inputs), key)
 
     sources = [describe(path) for path in commands if str(path) in wanted]
-    return sources + [describe(Path(file)) for file in sorted(wanted.difference(*(source.checked for source in sources)))]
+    return sources + [
+        describe(Path(file)) for file in sorted(wanted.difference(*(source.checked for source in sources)))
+    ]
 
 
 def is_default_member_initializer(finding: str) -> bool:
@@ -68,22 +81,29 @@ def is_default_member_initializer(finding: str) -> bool:
     if not match:
         return False
     file, line, column, member = match.groups()
-    text = Path(file).read_bytes().splitlines()[int(line) - 1][int(column) - 1:]
+    text = Path(file).read_bytes().splitlines()[int(line) - 1][int(column) - 1 :]
     return not text.startswith(member.encode())  # In a constructor, the finding points at the member's name.
 
 
 def run_tidy(root: Path, sources: list[Source]) -> str:
     """The findings in sources that share a command. They are read as one file, because their headers take most of the time."""
     command = sources[0].command
-    line_filter = json.dumps([{"name": file} for file in {file for source in sources for file in source.checked}],
-                             ensure_ascii=False)
+    line_filter = json.dumps(
+        [{"name": file} for file in {file for source in sources for file in source.checked}], ensure_ascii=False
+    )
     with tempfile.TemporaryDirectory(prefix="quorate-lint-") as directory:
         unit = command.unit
         if command.is_unity:
             unit = Path(directory) / "unity.cc"
             unit.write_text("".join(f'#include "{source.path}"\n' for source in sources), encoding="utf-8")
-        done = subprocess.run([CLANG_TIDY, *OPTIONS, f"--line-filter={line_filter}", str(unit), "--", *command.flags],
-                              cwd=root, capture_output=True, text=True, errors="replace", check=False)
+        done = subprocess.run(
+            [CLANG_TIDY, *OPTIONS, f"--line-filter={line_filter}", str(unit), "--", *command.flags],
+            cwd=root,
+            capture_output=True,
+            text=True,
+            errors="replace",
+            check=False,
+        )
     reported = list(filter(None, FINDING_START.split(done.stdout)))
     if done.returncode == 0 or (done.returncode == 1 and reported):
         return "".join(finding for finding in reported if not is_default_member_initializer(finding)).strip()
@@ -93,8 +113,11 @@ def run_tidy(root: Path, sources: list[Source]) -> str:
 def wait_with_progress(runs: list[Future[str]], stale: int, total: int) -> None:
     start = time.monotonic()
     while pending := wait(runs, timeout=PROGRESS_SECONDS).not_done:
-        print(f"  clang-tidy, {time.monotonic() - start:.0f} s: {len(runs) - len(pending)} of {len(runs)} units done "
-              f"({total - stale} of {total} files were cached)", file=sys.stderr)
+        print(
+            f"  clang-tidy, {time.monotonic() - start:.0f} s: {len(runs) - len(pending)} of {len(runs)} units done "
+            f"({total - stale} of {total} files were cached)",
+            file=sys.stderr,
+        )
 
 
 def check(root: Path, files: list[Path], build: Path) -> str:

@@ -39,8 +39,13 @@ SEEDS = range(1, 6)  # timing decides whether a run exposes the bug
 
 def open_page(page: browser.Browser, address: str, **options: str) -> None:
     """Turns off animations, and sets the colour scheme and the font, which otherwise depend on the machine."""
-    page.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": "light"},
-                                                      {"name": "prefers-reduced-motion", "value": "reduce"}])
+    page.call(
+        "Emulation.setEmulatedMedia",
+        features=[
+            {"name": "prefers-color-scheme", "value": "light"},
+            {"name": "prefers-reduced-motion", "value": "reduce"},
+        ],
+    )
     page.open(address, **options)
     page.run("""document.body.style.fontFamily = '"Liberation Sans", sans-serif'""")
 
@@ -78,11 +83,26 @@ def photograph_console(image: Path) -> None:
         node.flags += ["--zone", f"eu-west-1{'abc'[node.id - 1]}"]
     with cluster, browser.Browser(WIDTH) as page:
         cluster.wait_ready()
-        bench = [str(BIN / "quorate"), "--endpoints", cluster.endpoints(), "bench", "--keys", "1000", "--duration", "68s"]
-        loads = [subprocess.Popen([*bench, "--workload", workload, "--read", level, "--rate", rate], stdout=subprocess.DEVNULL)
-                 for workload, level, rate in CONSOLE_LOADS]
+        bench = [
+            str(BIN / "quorate"),
+            "--endpoints",
+            cluster.endpoints(),
+            "bench",
+            "--keys",
+            "1000",
+            "--duration",
+            "68s",
+        ]
+        loads = [
+            subprocess.Popen(
+                [*bench, "--workload", workload, "--read", level, "--rate", rate], stdout=subprocess.DEVNULL
+            )
+            for workload, level, rate in CONSOLE_LOADS
+        ]
         time.sleep(66)  # until the initial writes have left the charts
-        open_page(page, f"http://{cluster[1].host}:{cluster[1].http_port}/", ready="document.getElementById('minutes-1')")
+        open_page(
+            page, f"http://{cluster[1].host}:{cluster[1].http_port}/", ready="document.getElementById('minutes-1')"
+        )
         page.run("document.getElementById('minutes-1').click()")
         _, top, _, height = box(page, "figure:nth-child(4)")
         page.size(WIDTH, int(top + height) + 8)
@@ -95,8 +115,12 @@ def run_failing_test(directory: Path) -> Path:
     """Returns the report of the first run that catches the injected bug."""
     for seed in SEEDS:
         out = directory / f"seed-{seed}"
-        done = subprocess.run([ROOT / "jepsen" / "run", *FAILING_TEST, "--seed", str(seed), "--out", out],
-                              capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            [ROOT / "jepsen" / "run", *FAILING_TEST, "--seed", str(seed), "--out", out],
+            capture_output=True,
+            text=True,
+            check=False,
+        )
         if done.returncode == INVALID:
             return out / "report.html"
         if done.returncode >= USAGE:
@@ -116,7 +140,9 @@ def photograph_report(report: Path, image: Path) -> None:
 def photograph_timeline(image: Path) -> None:
     """Runs a valid test, and shows its timeline from the legend to the clients."""
     with tempfile.TemporaryDirectory(prefix="quorate-screenshots-") as out:
-        done = subprocess.run([ROOT / "jepsen" / "run", *VALID_TEST, "--out", out], capture_output=True, text=True, check=False)
+        done = subprocess.run(
+            [ROOT / "jepsen" / "run", *VALID_TEST, "--out", out], capture_output=True, text=True, check=False
+        )
         if done.returncode:
             raise HarnessError(f"the partition test exited with code {done.returncode}: {done.stderr.strip()}")
         with browser.Browser(WIDTH) as page:
@@ -129,8 +155,13 @@ def photograph_timeline(image: Path) -> None:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--only", choices=IMAGES, help="take only this screenshot")
-    parser.add_argument("--out", type=Path, default=ROOT / "docs" / "images", metavar="DIR",
-                        help="write the images to this directory (default: docs/images)")
+    parser.add_argument(
+        "--out",
+        type=Path,
+        default=ROOT / "docs" / "images",
+        metavar="DIR",
+        help="write the images to this directory (default: docs/images)",
+    )
     parser.add_argument("--report", type=Path, metavar="FILE", help="use this report.html instead of running a test")
     options = parser.parse_args()
     if not browser.find():

@@ -84,7 +84,9 @@ def print_section(title: str, lines: list[str]) -> None:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("report", type=Path, metavar="JUNIT.xml", help="the file of ctest --output-junit")
-    parser.add_argument("--allowed-skips", type=Path, metavar="FILE", help='fail unless each skip is a line "TEST: REASON" there')
+    parser.add_argument(
+        "--allowed-skips", type=Path, metavar="FILE", help='fail unless each skip is a line "TEST: REASON" there'
+    )
     parser.add_argument("--note", metavar="TEXT", help="print this before the counts")
     options = parser.parse_args()
     try:
@@ -100,7 +102,9 @@ def main() -> int:
     skips = Counter(f"{test.name}: {reason}" for test in tests for reason in test.skips)
     print_section("Skipped:", [f"{count:3}  {skip}" for skip, count in sorted(skips.items())])
     unlisted = [] if allowed is None else sorted(skips.keys() - allowed)
-    print_section(f"ERROR: {options.allowed_skips} does not allow these skips. Make the tests run, or list them there:", unlisted)
+    print_section(
+        f"ERROR: {options.allowed_skips} does not allow these skips. Make the tests run, or list them there:", unlisted
+    )
     if options.note:
         print(options.note)
     outcomes = Counter(test.outcome for test in tests)

@@ -17,10 +17,11 @@ def targets_of(test: dict[str, Any], build: str) -> list[str]:
 
 
 def main(build: str, *arguments: str) -> None:
-    listed = subprocess.run(["ctest", "--test-dir", build, *arguments, "--show-only=json-v1"],
-                            capture_output=True, text=True, check=False)
+    listed = subprocess.run(
+        ["ctest", "--test-dir", build, *arguments, "--show-only=json-v1"], capture_output=True, text=True, check=False
+    )
     try:
-        tests = json.loads(listed.stdout[listed.stdout.index("{\n"):])["tests"]
+        tests = json.loads(listed.stdout[listed.stdout.index("{\n") :])["tests"]
     except ValueError:
         sys.exit(f"run: ctest cannot list the tests: {(listed.stderr or listed.stdout).strip()}")
     if not tests:

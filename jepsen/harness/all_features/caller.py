@@ -16,7 +16,7 @@ from wire import Code
 
 DEADLINE_MS = 2000
 SOCKET_TIMEOUT = 5.0  # seconds
-RETRY_PAUSE = 0.05    # seconds
+RETRY_PAUSE = 0.05  # seconds
 
 
 class Abandoned(Exception):
@@ -118,9 +118,17 @@ class Caller:
     def write_all(self, commands: list[Json], session: int = 0, first_seq: int = 0) -> list[Json]:
         """Pipelines the commands, and repeats each until the log has answered it. Returns their journal entries. Within a session
         each is executed once, so no outcome stays unknown."""
-        common = {"f": "write", "user": self.user, "session": session, "invoked": self.journal.now_us(),
-                  "after": self.journal.acknowledged, "uncertain": False}
-        entries = [{**common, "seq": session and first_seq + number, "command": one} for number, one in enumerate(commands)]
+        common = {
+            "f": "write",
+            "user": self.user,
+            "session": session,
+            "invoked": self.journal.now_us(),
+            "after": self.journal.acknowledged,
+            "uncertain": False,
+        }
+        entries = [
+            {**common, "seq": session and first_seq + number, "command": one} for number, one in enumerate(commands)
+        ]
         pending = entries
         while pending := self._attempt(pending, first_seq):
             if self.journal.abandoned.wait(RETRY_PAUSE):
@@ -149,7 +157,10 @@ class Caller:
     def _record_reply(self, entry: Json, reply: wire.Reply, after_gap: bool) -> None:
         index = 0 if after_gap and reply.code == Code.OUT_OF_ORDER else reply.certificate.applied_index
         # Releases without these commands refuse them before the log.
-        unknown_command = entry["command"]["kind"] in ("revoke", "verify") and reply.code in (Code.UNSUPPORTED, Code.INVALID)
+        unknown_command = entry["command"]["kind"] in ("revoke", "verify") and reply.code in (
+            Code.UNSUPPORTED,
+            Code.INVALID,
+        )
         if (index and reply.code != Code.OVERLOADED) or unknown_command:
             entry |= {"index": index, "answer": messages.write_answer(reply)}
             entry.pop("last_error", None)
@@ -172,17 +183,28 @@ class Caller:
 
     def past_index(self) -> int:
         """A committed index, at times one that is no longer retained."""
-        return max(1, self.journal.acknowledged - self.chance.randrange(self.chance.choice((1, 10, 100, 100, 1000, 5000))))
+        return max(
+            1, self.journal.acknowledged - self.chance.randrange(self.chance.choice((1, 10, 100, 100, 1000, 5000)))
+        )
 
     def note_missing_history(self, node: Node, reply: wire.Reply, request: str, wanted: int) -> None:
         if reply.code in (Code.COMPACTED, Code.INVALID):
-            self.journal.add({"f": "refused", "node": node.id, "request": request, "wanted": wanted, "code": reply.code.name})
+            self.journal.add(
+                {"f": "refused", "node": node.id, "request": request, "wanted": wanted, "code": reply.code.name}
+            )
 
     def read(self, node: Node, level: wire.Freshness, wanted: Json) -> Json | None:
         """`wanted`: {"key": ...}, {"keys": [...]} or {"first": ..., "last": ...}. A single key is only for as-of reads, whose
         TTLs are not checked. Returns the journal entry; None: not served."""
-        entry = {"f": "read", "node": node.id, "level": level.name, "after": self.journal.acknowledged, "items": {},
-                 "metadata": {}, **({"keys": [wanted["key"]]} if "key" in wanted else wanted)}
+        entry = {
+            "f": "read",
+            "node": node.id,
+            "level": level.name,
+            "after": self.journal.acknowledged,
+            "items": {},
+            "metadata": {},
+            **({"keys": [wanted["key"]]} if "key" in wanted else wanted),
+        }
         page_items = self.chance.choice((0, 0, 3, 16))
         reply = self.call_once(node, _read_request(wanted, level, page_items))
         while reply and reply.ok:
@@ -192,7 +214,9 @@ class Caller:
             if level.as_of:
                 entry.setdefault("applied", reply.certificate.fresh_index)
                 entry["as_of"] = level.as_of.index
-            items, metadata, cursor = _got(wanted["key"], reply) if "key" in wanted else messages.page_items(reply.value)
+            items, metadata, cursor = (
+                _got(wanted["key"], reply) if "key" in wanted else messages.page_items(reply.value)
+            )
             entry["items"] |= items
             entry["metadata"] |= metadata
             if not cursor:
@@ -218,8 +242,11 @@ def _got(key: str, reply: wire.Reply) -> tuple[Json, Json, int]:
     """The reply to a get, in the form of messages.page_items()."""
     if not reply.found:
         return {}, {}, 0
-    return ({key: [messages.abbreviate(reply.value), reply.mod_index, False]},
-            {key: [reply.create_index, reply.version, reply.lease]}, 0)
+    return (
+        {key: [messages.abbreviate(reply.value), reply.mod_index, False]},
+        {key: [reply.create_index, reply.version, reply.lease]},
+        0,
+    )
 
 
 def _encoded(entry: Json, acked_below: int) -> bytes:

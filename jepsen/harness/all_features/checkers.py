@@ -16,12 +16,19 @@ from harness.all_features.messages import Json, LOCKS
 from harness.all_features.model import Model
 from harness.differences import Comparison
 
-LISTED = 3      # violations in a row's detail
-LONGEST = 500   # characters of each
+LISTED = 3  # violations in a row's detail
+LONGEST = 500  # characters of each
 METADATA = ("create_index", "version", "lease")
-REPLIES = Comparison({"record": ("value", "mod_index", "has_ttl", *METADATA), "results[]": ("found", "value", "mod_index"),
-                      "ranges": ("succeeded", "operations"), "operations[]": ("items", "count", "more", "ranges", "sum"),
-                      "items[]": ("key", "value", "mod_index", *METADATA)}, none_matches_all=True)
+REPLIES = Comparison(
+    {
+        "record": ("value", "mod_index", "has_ttl", *METADATA),
+        "results[]": ("found", "value", "mod_index"),
+        "ranges": ("succeeded", "operations"),
+        "operations[]": ("items", "count", "more", "ranges", "sum"),
+        "items[]": ("key", "value", "mod_index", *METADATA),
+    },
+    none_matches_all=True,
+)
 
 
 def check(entries: list[Json]) -> list[Json]:
@@ -32,37 +39,84 @@ def check(entries: list[Json]) -> list[Json]:
     unanswered = [write for write in kinds["write"] if "answer" not in write]
     # An unanswered write may lie anywhere after what was acknowledged before it: later states are unknown.
     horizon = min((write["after"] for write in unanswered), default=math.inf)
-    writes = sorted((write for write in kinds["write"] if 0 < write.get("index", 0) <= horizon), key=lambda write: write["index"])
-    reads, pages, versions, leases = ([entry for entry in kinds[kind] if entry["index"] <= horizon]
-                                      for kind in ("read", "watch", "versions", "lease"))
+    writes = sorted(
+        (write for write in kinds["write"] if 0 < write.get("index", 0) <= horizon), key=lambda write: write["index"]
+    )
+    reads, pages, versions, leases = (
+        [entry for entry in kinds[kind] if entry["index"] <= horizon] for kind in ("read", "watch", "versions", "lease")
+    )
     past, durable = [read for read in reads if "as_of" in read], [page for page in pages if "previous" in page]
     model, sessions = Model(), Sessions(kinds["write"])
-    history = itertools.chain(history_checkers.past_reads(past, model), history_checkers.versions(versions, model),
-                              history_checkers.previous_values(durable, model),
-                              history_checkers.refusals(kinds["refused"], writes, model))
-    history_checked = 0 if unanswered else len(past + versions + durable + kinds["refused"])  # it may have been a compaction
+    history = itertools.chain(
+        history_checkers.past_reads(past, model),
+        history_checkers.versions(versions, model),
+        history_checkers.previous_values(durable, model),
+        history_checkers.refusals(kinds["refused"], writes, model),
+    )
+    history_checked = (
+        0 if unanswered else len(past + versions + durable + kinds["refused"])
+    )  # it may have been a compaction
     renewals = sum(write["command"]["kind"] == "keep_lease" for write in writes)
     locks = [write for write in writes if write["command"].get("key", "").startswith(LOCKS)]
     compared = [entry for entry in kinds["verify"] if entry["verdict"] in ("identical", "different")]
     refused = sum(entry["codes"].get("DENIED", 0) for entry in kinds["intruder"])
     return [  # the first row fills the model
-        _row("answers", itertools.chain(_answers(writes, model), _conditional_changes(writes)), len(writes),
-             "write results matched the model"),
+        _row(
+            "answers",
+            itertools.chain(_answers(writes, model), _conditional_changes(writes)),
+            len(writes),
+            "write results matched the model",
+        ),
         _row("states", _states(reads, model), len(reads), "reads and scans showed the model's state at their index"),
-        _row("watches", _watches(pages, model), len(pages), "watch pages delivered each change once, in order", optional=True),
-        _row("past", history if history_checked else (), history_checked, "reads of the past agreed with the floor and the model",
-             optional=True),
-        _row("leases", history_checkers.leases(leases, writes, model), len(leases) + renewals,
-             "renewals and listings agreed with each lease's TTL and keys", optional=True),
-        _row("sessions", sessions.violations(writes), len(sessions.opened), "sessions expired when required, and not earlier"),
-        _row("locks", _locks(locks, sessions, _unknown_releases(kinds["write"])), len(locks),
-             "commands: locks were exclusive and guarded their writes"),
+        _row(
+            "watches",
+            _watches(pages, model),
+            len(pages),
+            "watch pages delivered each change once, in order",
+            optional=True,
+        ),
+        _row(
+            "past",
+            history if history_checked else (),
+            history_checked,
+            "reads of the past agreed with the floor and the model",
+            optional=True,
+        ),
+        _row(
+            "leases",
+            history_checkers.leases(leases, writes, model),
+            len(leases) + renewals,
+            "renewals and listings agreed with each lease's TTL and keys",
+            optional=True,
+        ),
+        _row(
+            "sessions",
+            sessions.violations(writes),
+            len(sessions.opened),
+            "sessions expired when required, and not earlier",
+        ),
+        _row(
+            "locks",
+            _locks(locks, sessions, _unknown_releases(kinds["write"])),
+            len(locks),
+            "commands: locks were exclusive and guarded their writes",
+        ),
         _row("intruder", _intrusions(kinds["intrusion"]), refused, "requests were denied, and none succeeded"),
         _row("users", _denials(kinds["denied"]), len(writes) + len(reads), "authorized requests, none of them denied"),
-        _row("replicas", (entry["detail"] for entry in compared if entry["verdict"] == "different"), len(compared),
-             "comparisons during the faults found no difference", optional=True),
-        _row("restart", _restart_problems(kinds["restart"], unanswered), len(kinds["restart"]),
-             "nodes served all data after a restart")]
+        _row(
+            "replicas",
+            (entry["detail"] for entry in compared if entry["verdict"] == "different"),
+            len(compared),
+            "comparisons during the faults found no difference",
+            optional=True,
+        ),
+        _row(
+            "restart",
+            _restart_problems(kinds["restart"], unanswered),
+            len(kinds["restart"]),
+            "nodes served all data after a restart",
+        ),
+    ]
 
 
 def _row(name: str, violations: Iterable[str], checked: int, success: str, optional: bool = False) -> Json:
@@ -105,8 +159,11 @@ def _answers(writes: list[Json], model: Model) -> Iterator[str]:
         if difference := REPLIES.describe("answer", expected, answer):
             yield f"index {index}: {difference}, for {json.dumps(command)}"
     # A repetition is answered with the index of the original, which is older.
-    yield from (f"the write at index {write['index']} was sent after index {write['after']} had been acknowledged"
-                for write in executed.values() if write["index"] <= write["after"])
+    yield from (
+        f"the write at index {write['index']} was sent after index {write['after']} had been acknowledged"
+        for write in executed.values()
+        if write["index"] <= write["after"]
+    )
 
 
 def _conditional_changes(writes: list[Json]) -> Iterator[str]:
@@ -116,7 +173,9 @@ def _conditional_changes(writes: list[Json]) -> Iterator[str]:
         expected = {"COMPARE_FAILED"}
         if command["from_quota"] == quota:
             quota = command["requests_per_second"]
-            expected = {"OK", "COMPARE_FAILED"} if write["uncertain"] else {"OK"}  # An earlier attempt may have succeeded.
+            expected = (
+                {"OK", "COMPARE_FAILED"} if write["uncertain"] else {"OK"}
+            )  # An earlier attempt may have succeeded.
         if code not in expected:
             yield f"index {write['index']}: expected {' or '.join(sorted(expected))}, got {code}, for {json.dumps(command)}"
 
@@ -147,7 +206,9 @@ def _states(reads: list[Json], model: Model) -> Iterator[str]:
             if latest is not record and (latest or shown):
                 yield f"{where} read {key} locally, although it had changed by the acknowledged index {read['after']}"
             shows_ttl = "as_of" not in read and read.get("via") != "etcd"
-            expected = [record.value, record.mod_index, record.ttl.ttl_us > 0 if shows_ttl else None] if record else None
+            expected = (
+                [record.value, record.mod_index, record.ttl.ttl_us > 0 if shows_ttl else None] if record else None
+            )
             if record and shown and "metadata" in read:
                 expected = [*(expected or ()), *model.metadata(key, record, read["index"])]
                 shown = shown + read["metadata"][key]
@@ -163,8 +224,11 @@ def _watches(pages: list[Json], model: Model) -> Iterator[str]:
         delivered = [(index, key, value) for index, key, value in page["changes"]]
         if [change[0] for change in delivered] != sorted(change[0] for change in delivered):
             yield f"{where} reported changes out of order"
-        expected = collections.Counter(change for change in model.changes(page["after"], page["index"])
-                                       if page["first"] <= change[1] < page["last"])
+        expected = collections.Counter(
+            change
+            for change in model.changes(page["after"], page["index"])
+            if page["first"] <= change[1] < page["last"]
+        )
         yield from (f"{where} missed {json.dumps(change)}" for change in expected - collections.Counter(delivered))
         expired = set()
         for index, key, value in (collections.Counter(delivered) - expected).elements():
@@ -179,8 +243,12 @@ class Sessions:
     """The earliest time at which each session may have ended, and the index by which it must have."""
 
     def __init__(self, writes: list[Json]) -> None:
-        self.opened = {write["index"]: write for write in writes if write["command"]["kind"] == "open" and _succeeded(write)}
-        self.may_end_us = {session: write["invoked"] + write["command"]["ttl_us"] for session, write in self.opened.items()}
+        self.opened = {
+            write["index"]: write for write in writes if write["command"]["kind"] == "open" and _succeeded(write)
+        }
+        self.may_end_us = {
+            session: write["invoked"] + write["command"]["ttl_us"] for session, write in self.opened.items()
+        }
         self.ended_by: dict[int, int] = {}
         self.closed_by: dict[int, int] = {}
         for write in writes:
@@ -189,8 +257,11 @@ class Sessions:
 
     def _record_end(self, write: Json) -> None:
         command, index = write["command"], write.get("index", math.inf)
-        selected = [command["id"]] if "id" in command else [session for session, opening in self.opened.items()
-                                                            if opening["user"] == command["owner"]]
+        selected = (
+            [command["id"]]
+            if "id" in command
+            else [session for session, opening in self.opened.items() if opening["user"] == command["owner"]]
+        )
         for session in selected:
             if session < index or write["uncertain"]:  # an attempt without an answer may be executed at any later time
                 self.may_end_us[session] = min(self.may_end_us[session], write["invoked"])
@@ -219,10 +290,15 @@ def _succeeded(write: Json) -> bool:
 def _unknown_releases(writes: list[Json]) -> dict[tuple[int, str], int]:
     """Returns the time of each release that may have taken effect without an answer, by session and key.
 
-    A session's stored results end with it, so SESSION_EXPIRED says nothing about an earlier attempt whose reply was lost."""
-    return {(write["session"], write["command"]["key"]): write["invoked"] for write in writes
-            if write["command"]["kind"] == "delete" and write["uncertain"]
-            and write.get("answer", {}).get("code") == "SESSION_EXPIRED"}
+    A session's stored results end with it, so SESSION_EXPIRED says nothing about an earlier attempt whose reply was lost.
+    """
+    return {
+        (write["session"], write["command"]["key"]): write["invoked"]
+        for write in writes
+        if write["command"]["kind"] == "delete"
+        and write["uncertain"]
+        and write.get("answer", {}).get("code") == "SESSION_EXPIRED"
+    }
 
 
 def _locks(attempts: list[Json], sessions: Sessions, unknown_releases: dict[tuple[int, str], int]) -> Iterator[str]:
@@ -237,11 +313,16 @@ def _locks(attempts: list[Json], sessions: Sessions, unknown_releases: dict[tupl
             elif code == "OK" and attempt["command"]["kind"] == "delete":
                 del holders[key]
         elif _succeeded(attempt):
-            if holder and attempt["returned"] < min(sessions.may_end_us[holder["session"]],
-                                                    unknown_releases.get((holder["session"], key), math.inf)):
+            if holder and attempt["returned"] < min(
+                sessions.may_end_us[holder["session"]], unknown_releases.get((holder["session"], key), math.inf)
+            ):
                 yield f"{key} was acquired at index {index} while session {holder['session']} held it"
             holders[key] = attempt
-        elif holder and attempt["answer"]["have"] == holder["index"] and index > sessions.closed_by.get(holder["session"], index):
+        elif (
+            holder
+            and attempt["answer"]["have"] == holder["index"]
+            and index > sessions.closed_by.get(holder["session"], index)
+        ):
             yield f"{key} was still held at index {index}, after session {holder['session']} had been closed"
 
 

@@ -28,8 +28,10 @@ LEVELS = (wire.STRONG, wire.STRONG, wire.EVENTUAL, wire.bounded(0.2), wire.bound
 
 def over_allowance(key: str, operation: Json) -> list[Json]:
     """A put, and a transaction that reads it too often for the allowances of both. The leader must propose that again."""
-    return [{"kind": "put", "key": key, "value": "v<600000>"},
-            {"kind": "transaction", "if": [{"key": key, "is": ">", "mod_index": 0}] * 24, "then": [operation], "else": []}]
+    return [
+        {"kind": "put", "key": key, "value": "v<600000>"},
+        {"kind": "transaction", "if": [{"key": key, "is": ">", "mod_index": 0}] * 24, "then": [operation], "else": []},
+    ]
 
 
 class Writer:
@@ -42,8 +44,19 @@ class Writer:
         self._reported: Json | None = None  # the journal entry of a write whose result the cluster has dropped
 
     def step(self) -> None:
-        scenarios = (self._single, self._transaction, self._range_delete, self._expiring, self._during_flush, self._boundary,
-                     self._pipeline, self._idempotent, self._report, self._late_copy, self._read_back)
+        scenarios = (
+            self._single,
+            self._transaction,
+            self._range_delete,
+            self._expiring,
+            self._during_flush,
+            self._boundary,
+            self._pipeline,
+            self._idempotent,
+            self._report,
+            self._late_copy,
+            self._read_back,
+        )
         self.chance.choices(scenarios, (32, 24, 8, 12, 20, 4, 10, 8, 8, 8, 16))[0]()
 
     def send(self, *commands: Json) -> list[Json]:
@@ -64,15 +77,20 @@ class Writer:
     def _operation(self, kinds: tuple[str, ...], key: str = "") -> Json:
         chance, kind = self.chance, self.chance.choice(kinds)
         key = key or chance.choice(NUMBER_KEYS if kind == "increment" and chance.random() < 0.9 else DATA_KEYS)
-        value = chance.choice(("0", "-1", str(2**63 - 1))) if key in NUMBER_KEYS else chance.choice((self._value(),) * 9 + ("",))
+        value = (
+            chance.choice(("0", "-1", str(2**63 - 1)))
+            if key in NUMBER_KEYS
+            else chance.choice((self._value(),) * 9 + ("",))
+        )
         details: dict[str, Json] = {
             "put": {"value": value, "previous": chance.random() < 0.3, "ttl_us": chance.choice((0, 0, LONG_TTL_US))},
             "delete": {"previous": chance.random() < 0.5},
             "cas": {"value": value, "mod_index": chance.choice((0, self._revisions.get(key, 1), 2**64 - 1))},
-            "increment": {"by": chance.choice((1, 1, -1, 0, 2**63 - 1, -2**63))},
+            "increment": {"by": chance.choice((1, 1, -1, 0, 2**63 - 1, -(2**63)))},
             "append": {"value": self._value(chance.choice((0, 70)))},
             "touch": {"ttl_us": chance.choice((0, LONG_TTL_US))},
-            "get": {}}
+            "get": {},
+        }
         return {"kind": kind, "key": key, **details[kind]}
 
     def _single(self) -> None:
@@ -90,15 +108,23 @@ class Writer:
         chance = self.chance
         repeated = chance.choice(DATA_KEYS)
         kinds = ("put", "put", "delete", "increment", "append", "touch", "get")
-        then, otherwise = ([self._operation(kinds, chance.choice((repeated, "", ""))) for _ in range(chance.randint(least, 5))]
-                           for least in (1, 0))
-        self.send({"kind": "transaction", "if": [self._comparison() for _ in range(chance.randrange(3))],
-                   "then": then, "else": otherwise})
+        then, otherwise = (
+            [self._operation(kinds, chance.choice((repeated, "", ""))) for _ in range(chance.randint(least, 5))]
+            for least in (1, 0)
+        )
+        self.send(
+            {
+                "kind": "transaction",
+                "if": [self._comparison() for _ in range(chance.randrange(3))],
+                "then": then,
+                "else": otherwise,
+            }
+        )
 
     def _comparison(self) -> Json:
         key, relation = self.chance.choice(DATA_KEYS), self.chance.choice(list(messages.RELATIONS))
         if key in NUMBER_KEYS:
-            return {"key": key, "is": relation, "number": self.chance.choice((0, 1, -2**63))}
+            return {"key": key, "is": relation, "number": self.chance.choice((0, 1, -(2**63)))}
         if self.chance.random() < 0.2:
             return {"key": key, "is": relation, "value": self.chance.choice(("", "v8"))}
         return {"key": key, "is": relation, "mod_index": self.chance.choice((0, self._revisions.get(key, 1)))}
@@ -118,8 +144,12 @@ class Writer:
         large = {"kind": "put", "key": f"{LARGE}{self.chance.randrange(3)}", "value": self._value(600_000)}
         keys = [f"{QUEUE}{self._session}/{number:02}" for number in range(2)]
         puts = [{"kind": "put", "key": key, "value": "item"} for key in keys]
-        fill: Json = {"kind": "transaction", "if": [{"key": key, "is": "=", "mod_index": 0} for key in keys], "then": puts,
-                      "else": [{"kind": "increment", "key": LEFTOVERS, "by": 1}, *puts]}
+        fill: Json = {
+            "kind": "transaction",
+            "if": [{"key": key, "is": "=", "mod_index": 0} for key in keys],
+            "then": puts,
+            "else": [{"kind": "increment", "key": LEFTOVERS, "by": 1}, *puts],
+        }
         drain = [{"kind": "delete_range", "first": key, "last": key + "~", "max_keys": 1} for key in keys]
         self.send(large, *[fill, *drain] * 20)  # in one pipeline, so that the flush begins and ends during the rounds
 
@@ -137,7 +167,9 @@ class Writer:
             return
         command = self._operation(("put", "delete", "cas", "increment", "append"))
         if self.chance.random() < 0.2:
-            large, command = over_allowance(f"{LARGE}{self.chance.randrange(3)}", self._operation(("increment", "append")))
+            large, command = over_allowance(
+                f"{LARGE}{self.chance.randrange(3)}", self._operation(("increment", "append"))
+            )
             self.send(large)
         command["idempotency_key"] = f"{self.chance.getrandbits(64):x}"
         self.caller.write(command)
@@ -191,10 +223,15 @@ class Reader:
     def step(self) -> None:
         chance = self.caller.chance
         keys = DATA_KEYS + EXPIRING_KEYS
-        wanted: list[Json] = [{"keys": chance.sample(keys, 5)}, dict(zip(("first", "last"), sorted(chance.sample(keys, 2)))),
-                              {"first": PREFIX, "last": END},
-                              {"first": DATA, "last": DATA + "~", "separator": chance.choice("/01")}]
-        self.caller.read(chance.choice(self.caller.nodes), chance.choice(LEVELS), chance.choices(wanted, (48, 47, 1, 4))[0])
+        wanted: list[Json] = [
+            {"keys": chance.sample(keys, 5)},
+            dict(zip(("first", "last"), sorted(chance.sample(keys, 2)))),
+            {"first": PREFIX, "last": END},
+            {"first": DATA, "last": DATA + "~", "separator": chance.choice("/01")},
+        ]
+        self.caller.read(
+            chance.choice(self.caller.nodes), chance.choice(LEVELS), chance.choices(wanted, (48, 47, 1, 4))[0]
+        )
         if self.caller.journal.has_global_prefixes:
             key = chance.choice(GLOBAL_KEYS)
             wanted = [{"keys": [key]}, {"first": key, "last": key + "~"}]
@@ -215,10 +252,21 @@ class Watcher:
         if reply and reply.ok:
             changes, through = messages.page_changes(reply.value)
             if token:
-                self.caller.journal.add({"f": "watch", "node": node.id, "first": DATA, "last": LOCKS, "after": self._after,
-                                         "index": through, "changes": changes})
+                self.caller.journal.add(
+                    {
+                        "f": "watch",
+                        "node": node.id,
+                        "first": DATA,
+                        "last": LOCKS,
+                        "after": self._after,
+                        "index": through,
+                        "changes": changes,
+                    }
+                )
             self._after = through
-        elif reply and reply.code == wire.Code.COMPACTED and self.caller.chance.random() < 0.3:  # else another node may know
+        elif (
+            reply and reply.code == wire.Code.COMPACTED and self.caller.chance.random() < 0.3
+        ):  # else another node may know
             self._after = reply.have
 
 
@@ -233,7 +281,9 @@ class Locker:
         ending = chance.choices(("close", "revoke", "expire"), (70, 25, 5))[0]
         session = self.caller.open_session(SHORTEST_SESSION_US if ending == "expire" else LONGEST_SESSION_US)
         key = f"{LOCKS}{chance.randrange(2)}"
-        self.caller.write({"kind": "cas", "key": key, "value": str(session), "mod_index": 0, "attach": True}, session, 1)
+        self.caller.write(
+            {"kind": "cas", "key": key, "value": str(session), "mod_index": 0, "attach": True}, session, 1
+        )
         if self.caller.feature_version() >= GUARD_VERSION:
             work = {"kind": "put", "key": f"{LOCKS}work", "value": str(session), "ttl_us": 100_000, "guard": key}
             release = {"kind": "delete", "key": key, "guard": key}
@@ -258,22 +308,36 @@ class Administrator:
     def _raise_quota(self) -> None:
         """Sends two changes with the same basis. The quota never returns to a value, so late attempts change nothing."""
         for step in (1, 2):
-            self.caller.write({"kind": "set_user", "name": "counted", "from_quota": self._quota,
-                               "requests_per_second": self._quota + step})
+            self.caller.write(
+                {
+                    "kind": "set_user",
+                    "name": "counted",
+                    "from_quota": self._quota,
+                    "requests_per_second": self._quota + step,
+                }
+            )
         self._quota += 1
 
     def step(self) -> None:
         chance = self.caller.chance
         if self.caller.journal.has_global_prefixes:
-            change = {chance.choice(("add", "add", "remove")): chance.choice(GLOBAL_PREFIXES), "wait_us": GLOBAL_WAIT_US}
+            change = {
+                chance.choice(("add", "add", "remove")): chance.choice(GLOBAL_PREFIXES),
+                "wait_us": GLOBAL_WAIT_US,
+            }
             self.caller.write({"kind": "change_global", "fields": change})
         if self.caller.journal.has_mixed_writes and chance.random() < 0.5:
             self._raise_quota()
         action = chance.choice(("set_user", "revoke", "verify", "compare", "compare", "snapshot"))
         if action == "set_user":
-            self.caller.write({"kind": action, "name": f"spare{chance.randrange(3)}",
-                               "like_etcd": self.caller.journal.has_etcd_access and chance.random() < 0.5,
-                               "requests_per_second": chance.choice((0, 1, 2**32 - 1))})
+            self.caller.write(
+                {
+                    "kind": action,
+                    "name": f"spare{chance.randrange(3)}",
+                    "like_etcd": self.caller.journal.has_etcd_access and chance.random() < 0.5,
+                    "requests_per_second": chance.choice((0, 1, 2**32 - 1)),
+                }
+            )
         elif action == "revoke":
             self.caller.write({"kind": action, "owner": "locker"})
         elif action == "verify":
@@ -281,7 +345,10 @@ class Administrator:
         elif action == "snapshot":
             self.caller.call_once(chance.choice(self.caller.nodes), (wire.SNAPSHOT, messages.header(1000), b""))
             if self.caller.journal.has_backup_records:
-                for fields in ({"current_at_us": chance.choice((1, 2**64 - 1))}, {"max_age_us": chance.choice((0, 10**12))}):
+                for fields in (
+                    {"current_at_us": chance.choice((1, 2**64 - 1))},
+                    {"max_age_us": chance.choice((0, 10**12))},
+                ):
                     self.caller.write({"kind": "update_backups", "fields": fields})
         else:
             result = verification.run_once(self._cluster, wait=2)

@@ -30,20 +30,38 @@ class EtcdReader:
             return
         first, last = sorted(chance.sample(DATA_KEYS + EXPIRING_KEYS, 2))
         revision = self._caller.past_index() if level == "as-of" else 0
-        entry: messages.Json = {"f": "read", "via": "etcd", "node": node.id, "level": level, "first": first, "last": last,
-                                "after": journal.acknowledged}
+        entry: messages.Json = {
+            "f": "read",
+            "via": "etcd",
+            "node": node.id,
+            "level": level,
+            "first": first,
+            "last": last,
+            "after": journal.acknowledged,
+        }
         try:
             with contextlib.closing(GrpcClient(node.etcd_address, self._tls, SOCKET_TIMEOUT)) as client:
-                reply = client.call("Range", key=first.removeprefix(HISTORY), range_end=last.removeprefix(HISTORY),
-                                    serializable=level == "eventual", revision=revision)
+                reply = client.call(
+                    "Range",
+                    key=first.removeprefix(HISTORY),
+                    range_end=last.removeprefix(HISTORY),
+                    serializable=level == "eventual",
+                    revision=revision,
+                )
         except GrpcError as error:
             if error.code == PERMISSION_DENIED:
                 journal.add({"f": "denied", "user": self._caller.user, "node": node.id, "message": str(error)})
             return
         except OSError:
             return
-        journal.add({**entry, "index": revision or reply.header.revision, "items": _items(reply.kvs),
-                     **({"as_of": revision} if revision else {})})
+        journal.add(
+            {
+                **entry,
+                "index": revision or reply.header.revision,
+                "items": _items(reply.kvs),
+                **({"as_of": revision} if revision else {}),
+            }
+        )
 
     def snapshot(self) -> None:
         """Journals a snapshot as a strong read. The caller must be an administrator."""
@@ -57,5 +75,16 @@ class EtcdReader:
             return
         first, *_, last = sorted(DATA_KEYS + EXPIRING_KEYS)
         items = {key: item for key, item in sorted(_items(snapshot.keys().values()).items()) if first <= key < last}
-        self._caller.journal.add({"f": "read", "via": "etcd", "node": node.id, "level": "strong", "first": first,
-                                  "last": last, "after": after, "index": snapshot.revision, "items": items})
+        self._caller.journal.add(
+            {
+                "f": "read",
+                "via": "etcd",
+                "node": node.id,
+                "level": "strong",
+                "first": first,
+                "last": last,
+                "after": after,
+                "index": snapshot.revision,
+                "items": items,
+            }
+        )

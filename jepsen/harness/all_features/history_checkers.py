@@ -39,7 +39,9 @@ def refusals(refused: list[Json], writes: list[Json], model: Model) -> Iterator[
         if must_be_readable(model, entry["wanted"], entry["returned"]):
             yield f"node {entry['node']} answered {entry['code']} to a {entry['request']} that needed index {entry['wanted']}"
     for write in writes:
-        if write["answer"]["code"] == "COMPACTED" and must_be_readable(model, write["command"]["past"], write["returned"]):
+        if write["answer"]["code"] == "COMPACTED" and must_be_readable(
+            model, write["command"]["past"], write["returned"]
+        ):
             yield f"the command at index {write['index']} found index {write['command']['past']} compacted too early"
 
 
@@ -50,10 +52,15 @@ def versions(lists: list[Json], model: Model) -> Iterator[str]:
             yield f"{where} has the wrong floor {floor}"
         first = model.get(key, floor)
         changes = [*([(first.mod_index, first)] if first else []), *model.records.between(key, floor, entry["index"])]
-        expected = [[index, record.value, record.create_index, record.version, record.lease] if record else [index, None, 0, 0, 0]
-                    for index, record in changes if not record or record.mod_index == index]
+        expected = [
+            [index, record.value, record.create_index, record.version, record.lease]
+            if record
+            else [index, None, 0, 0, 0]
+            for index, record in changes
+            if not record or record.mod_index == index
+        ]
         listed = [version for version in entry["versions"] if version[0] > floor or version[1] is not None]
-        if difference := VERSIONS.describe("versions", expected[:len(listed)] if entry["more"] else expected, listed):
+        if difference := VERSIONS.describe("versions", expected[: len(listed)] if entry["more"] else expected, listed):
             yield f"{where}, key {key}: {difference}"
 
 
@@ -73,10 +80,14 @@ def leases(reads: list[Json], writes: list[Json], model: Model) -> Iterator[str]
     for write in writes:
         lease = model.leases.get(write["command"].get("lease", 0), write["index"] - 1)
         if write["answer"]["code"] == "LEASE_NOT_FOUND" and lease and not lease.may_be_over(write["returned"]):
-            yield (f"lease {write['command']['lease']} was gone at index {write['index']}, at most "
-                   f"{(write['returned'] - lease.invoked) // 1000} ms into its TTL of {lease.ttl_us // 1000} ms")
+            yield (
+                f"lease {write['command']['lease']} was gone at index {write['index']}, at most "
+                f"{(write['returned'] - lease.invoked) // 1000} ms into its TTL of {lease.ttl_us // 1000} ms"
+            )
     for read in reads:
-        yield from (f"node {read['node']} at index {read['index']} {problem}" for problem in _lease_problems(read, model))
+        yield from (
+            f"node {read['node']} at index {read['index']} {problem}" for problem in _lease_problems(read, model)
+        )
 
 
 def _lease_problems(read: Json, model: Model) -> Iterator[str]:

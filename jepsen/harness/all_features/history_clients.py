@@ -27,7 +27,9 @@ class Historian(Writer):
         action = self.chance.choices(("nothing", "compact", "enable", "disable"), (60, 20, 15, 5))[0]
         if action == "enable" or not self._enabled:
             self._enabled = True
-            self.send({"kind": "change_history", "enable": True, "retention_us": self.chance.choice((1, 1, 2)) * RETENTION_US})
+            self.send(
+                {"kind": "change_history", "enable": True, "retention_us": self.chance.choice((1, 1, 2)) * RETENTION_US}
+            )
         elif action == "disable" and self.caller.journal.has_range_updates:
             self._enabled = False
             self.send({"kind": "change_history", "enable": False})
@@ -40,11 +42,13 @@ class RangeWriter(Writer):
 
     def step(self) -> None:
         chance, lease = self.chance, self.chance.choice(SHARED_LEASES)
-        kind = chance.choices(("range_transaction", "attach", "grant_lease", "keep_lease", "revoke_lease"), (60, 18, 12, 5, 5))[0]
+        kind = chance.choices(
+            ("range_transaction", "attach", "grant_lease", "keep_lease", "revoke_lease"), (60, 18, 12, 5, 5)
+        )[0]
         if self._uses_range_updates(0.1):
             self._replace_keeping_ttl()
         elif kind == "range_transaction":
-            spans = [DATA_KEYS[at:at + 3] for at in range(chance.randrange(3), len(DATA_KEYS), 3)]
+            spans = [DATA_KEYS[at : at + 3] for at in range(chance.randrange(3), len(DATA_KEYS), 3)]
             past = self.caller.past_index()
             self.send({**self._range_transaction(iter(chance.sample(spans, len(spans))), past, 2), "past": past})
         elif kind == "attach":
@@ -59,14 +63,23 @@ class RangeWriter(Writer):
         """The touch changes the TTL, but not the revision that the compare-and-set expects."""
         key = self.chance.choice(DATA_KEYS)
         revision = self.send(self._operation(("put",), key))[0]["index"]
-        self.send(self._operation(("touch",), key), {**self._operation(("cas",), key), "mod_index": revision, "keep_ttl": True})
+        self.send(
+            self._operation(("touch",), key),
+            {**self._operation(("cas",), key), "mod_index": revision, "keep_ttl": True},
+        )
 
     def _range_transaction(self, spans: Iterator[list[str]], past: int, depth: int) -> Json:
         """Each put or delete takes its keys from a span of its own, because only updates may write a key twice."""
-        then, otherwise = ([self._range_operation(spans, past, depth) for _ in range(self.chance.randint(least, 3))]
-                           for least in (1, 0))
-        return {"kind": "range_transaction", "if": [self._range_comparison(past) for _ in range(self.chance.randrange(3))],
-                "then": then, "else": otherwise}
+        then, otherwise = (
+            [self._range_operation(spans, past, depth) for _ in range(self.chance.randint(least, 3))]
+            for least in (1, 0)
+        )
+        return {
+            "kind": "range_transaction",
+            "if": [self._range_comparison(past) for _ in range(self.chance.randrange(3))],
+            "then": then,
+            "else": otherwise,
+        }
 
     def _range(self, keys: list[str]) -> Json:
         first = self.chance.randrange(len(keys))
@@ -77,16 +90,28 @@ class RangeWriter(Writer):
         if self._uses_range_updates(0.25):
             return self._number_or_absent()
         operands: dict[str, tuple[Any, ...]] = {
-            "mod_index": (0, past), "create_index": (0, past), "version": (0, 1, 3), "lease": (0, *SHARED_LEASES),
-            "value": ("", "v8"), "count": (0, 1, 4), "unchanged_since": (past,)}
+            "mod_index": (0, past),
+            "create_index": (0, past),
+            "version": (0, 1, 3),
+            "lease": (0, *SHARED_LEASES),
+            "value": ("", "v8"),
+            "count": (0, 1, 4),
+            "unchanged_since": (past,),
+        }
         target = self.chance.choice([*operands, "unchanged_since"])
         relation = "=" if target == "unchanged_since" else self.chance.choice(list(messages.RELATIONS))
-        return {**self._range(DATA_KEYS), "is": relation, "target": target, "operand": self.chance.choice(operands[target])}
+        return {
+            **self._range(DATA_KEYS),
+            "is": relation,
+            "target": target,
+            "operand": self.chance.choice(operands[target]),
+        }
 
     def _number_or_absent(self) -> Json:
         forms: list[Json] = [
-            {**self._range(NUMBER_KEYS), "target": "number", "operand": self.chance.choice((0, 1, -2**63))},
-            {**self._range(DATA_KEYS), "target": "value", "operand": self.chance.choice(("", "v8")), "or_absent": True}]
+            {**self._range(NUMBER_KEYS), "target": "number", "operand": self.chance.choice((0, 1, -(2**63)))},
+            {**self._range(DATA_KEYS), "target": "value", "operand": self.chance.choice(("", "v8")), "or_absent": True},
+        ]
         return {"is": self.chance.choice(list(messages.RELATIONS)), **self.chance.choice(forms)}
 
     def _range_operation(self, spans: Iterator[list[str]], past: int, depth: int) -> Json:
@@ -103,19 +128,34 @@ class RangeWriter(Writer):
         if kind == "delete":
             return {"kind": kind, **self._range(span), "previous": chance.random() < 0.5}
         value = self._value()
-        forms: list[Json] = [{"value": value}, {"value": value, "ttl_us": LONG_TTL_US}, {"value": value, "keep": "lease"},
-                             {"value": value, "lease": chance.choice(SHARED_LEASES)}, {"keep": "value"}]
+        forms: list[Json] = [
+            {"value": value},
+            {"value": value, "ttl_us": LONG_TTL_US},
+            {"value": value, "keep": "lease"},
+            {"value": value, "lease": chance.choice(SHARED_LEASES)},
+            {"keep": "value"},
+        ]
         if self._uses_range_updates(0.3):
             forms[0]["keep_expiry"] = True
-        return {"kind": kind, "first": chance.choice(span), "previous": chance.random() < 0.5,
-                **chance.choices(forms, (60, 10, 10, 10, 10))[0]}
+        return {
+            "kind": kind,
+            "first": chance.choice(span),
+            "previous": chance.random() < 0.5,
+            **chance.choices(forms, (60, 10, 10, 10, 10))[0],
+        }
 
     def _range_read(self, past: int) -> Json:
         chance = self.chance
-        return {"kind": "read", **self._range(DATA_KEYS), "limit": chance.choice((0, 0, 1, 3)),
-                "sort_by": chance.choice(messages.SORT_FIELDS), "descending": chance.random() < 0.5,
-                "keys_only": chance.random() < 0.2, "count_only": chance.random() < 0.1,
-                **{name: past if chance.random() < 0.25 else 0 for name in ("min_mod_index", "max_create_index", "as_of")}}
+        return {
+            "kind": "read",
+            **self._range(DATA_KEYS),
+            "limit": chance.choice((0, 0, 1, 3)),
+            "sort_by": chance.choice(messages.SORT_FIELDS),
+            "descending": chance.random() < 0.5,
+            "keys_only": chance.random() < 0.2,
+            "count_only": chance.random() < 0.1,
+            **{name: past if chance.random() < 0.25 else 0 for name in ("min_mod_index", "max_create_index", "as_of")},
+        }
 
 
 class Tenant(Writer):
@@ -147,9 +187,14 @@ class PastReader:
 
     def _as_of(self) -> None:
         keys = DATA_KEYS + EXPIRING_KEYS + LEASED_KEYS
-        wanted: list[Json] = [{"keys": self.chance.sample(keys, 5)}, {"key": self.chance.choice(keys)},
-                              dict(zip(("first", "last"), sorted(self.chance.sample(keys, 2))))]
-        self.caller.read(self.chance.choice(self.caller.nodes), wire.as_of(self.caller.past_index()), self.chance.choice(wanted))
+        wanted: list[Json] = [
+            {"keys": self.chance.sample(keys, 5)},
+            {"key": self.chance.choice(keys)},
+            dict(zip(("first", "last"), sorted(self.chance.sample(keys, 2)))),
+        ]
+        self.caller.read(
+            self.chance.choice(self.caller.nodes), wire.as_of(self.caller.past_index()), self.chance.choice(wanted)
+        )
 
     def _watch(self) -> None:
         node, after = self.chance.choice(self.caller.nodes), self.caller.past_index()
@@ -157,8 +202,18 @@ class PastReader:
         reply = self.caller.call_once(node, request)
         if reply and reply.ok:
             changes, through = messages.page_changes(reply.value)
-            self.caller.journal.add({"f": "watch", "node": node.id, "first": HISTORY, "last": HISTORY_END, "after": after,
-                                     "index": through, "changes": changes, "previous": messages.page_previous(reply.value)})
+            self.caller.journal.add(
+                {
+                    "f": "watch",
+                    "node": node.id,
+                    "first": HISTORY,
+                    "last": HISTORY_END,
+                    "after": after,
+                    "index": through,
+                    "changes": changes,
+                    "previous": messages.page_previous(reply.value),
+                }
+            )
         elif reply:
             self.caller.note_missing_history(node, reply, "watch", after + 1)
 
@@ -166,12 +221,26 @@ class PastReader:
         node, key = self.chance.choice(self.caller.nodes), self.chance.choice(DATA_KEYS)
         reply = self.caller.call_once(node, messages.versions_request(key, self.chance.choice(LEVELS), DEADLINE_MS))
         if reply and reply.ok:
-            self.caller.journal.add({"f": "versions", "node": node.id, "key": key, "index": reply.certificate.applied_index,
-                                     **messages.page_versions(reply.value)})
+            self.caller.journal.add(
+                {
+                    "f": "versions",
+                    "node": node.id,
+                    "key": key,
+                    "index": reply.certificate.applied_index,
+                    **messages.page_versions(reply.value),
+                }
+            )
 
     def _leases(self) -> None:
         node, lease = self.chance.choice(self.caller.nodes), self.chance.choice((0, *SHARED_LEASES))
         reply = self.caller.call_once(node, messages.lease_request(lease, self.chance.choice(LEVELS), DEADLINE_MS))
         if reply and reply.code in (wire.Code.OK, wire.Code.LEASE_NOT_FOUND):
-            self.caller.journal.add({"f": "lease", "node": node.id, "id": lease, "index": reply.certificate.applied_index,
-                                     **messages.page_leases(reply.value if reply.ok else b"")})
+            self.caller.journal.add(
+                {
+                    "f": "lease",
+                    "node": node.id,
+                    "id": lease,
+                    "index": reply.certificate.applied_index,
+                    **messages.page_leases(reply.value if reply.ok else b""),
+                }
+            )

@@ -10,12 +10,20 @@ from harness.all_features.clients import DATA_KEYS, EXPIRING_KEYS
 
 LEVELS = ("strong", "strong", "eventual", "bounded:200ms", "as-of")
 GET = "/{key}?"
-FORMS = (GET, GET, "?key={key}-absent&key={key}&", "?prefix={key}&", "?from={key}&to={key}-&limit=1&")  # Each finds only the key.
+FORMS = (
+    GET,
+    GET,
+    "?key={key}-absent&key={key}&",
+    "?prefix={key}&",
+    "?from={key}&to={key}-&limit=1&",
+)  # Each finds only the key.
 
 
 def _listed_items(body: bytes) -> messages.Json:
     lines = (line for line in map(json.loads, body.splitlines()) if line.get("found", True))
-    return {line["key"]: [messages.abbreviate(line["value"].encode()), line["index"], "ttl_ms" in line] for line in lines}
+    return {
+        line["key"]: [messages.abbreviate(line["value"].encode()), line["index"], "ttl_ms" in line] for line in lines
+    }
 
 
 class HttpReader:
@@ -24,11 +32,21 @@ class HttpReader:
 
     def step(self) -> None:
         chance, journal = self._caller.chance, self._caller.journal
-        node, level, key = chance.choice(self._caller.nodes), chance.choice(LEVELS), chance.choice(DATA_KEYS + EXPIRING_KEYS)
+        node, level, key = (
+            chance.choice(self._caller.nodes),
+            chance.choice(LEVELS),
+            chance.choice(DATA_KEYS + EXPIRING_KEYS),
+        )
         if level == "as-of" and not journal.has_history:
             return
-        entry: messages.Json = {"f": "read", "via": "http", "node": node.id, "level": level.partition(":")[0], "keys": [key],
-                                "after": journal.acknowledged}
+        entry: messages.Json = {
+            "f": "read",
+            "via": "http",
+            "node": node.id,
+            "level": level.partition(":")[0],
+            "keys": [key],
+            "after": journal.acknowledged,
+        }
         if level == "as-of":
             entry["as_of"] = self._caller.past_index()
             level += f":{entry['as_of']}"
@@ -44,7 +62,9 @@ class HttpReader:
             connection.close()
         headers = response.headers
         if response.status in (http.client.UNAUTHORIZED, http.client.FORBIDDEN):
-            journal.add({"f": "denied", "user": self._caller.user, "node": node.id, "message": body.decode(errors="replace")})
+            journal.add(
+                {"f": "denied", "user": self._caller.user, "node": node.id, "message": body.decode(errors="replace")}
+            )
         elif response.status == http.client.OK and form != GET:
             journal.add({**entry, "index": int(headers["Quorate-Applied-Index"]), "items": _listed_items(body)})
         elif response.status == http.client.OK:

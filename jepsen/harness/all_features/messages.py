@@ -15,21 +15,28 @@ Json = dict[str, Any]
 Request = tuple[int, bytes, bytes]  # frame type, header, body
 
 PREFIX = "features/"
-LARGE = PREFIX + "blob/"          # values several times the size of the smallest memtable
+LARGE = PREFIX + "blob/"  # values several times the size of the smallest memtable
 HISTORY, HISTORY_END = PREFIX + "history/", PREFIX + "history0"  # these keys have history for most of a run
-DATA = HISTORY + "data/"          # every kind of command; no key expires during a run
+DATA = HISTORY + "data/"  # every kind of command; no key expires during a run
 EXPIRING = HISTORY + "expiring/"  # puts with short TTLs or leases, and without
-QUEUE = PREFIX + "items/"         # short-lived keys without history
+QUEUE = PREFIX + "items/"  # short-lived keys without history
 LOCKS = PREFIX + "lock/"
 END = "features0"
 LONG_TTL_US = 3_600_000_000_000  # outlasts any run
-RETENTION_US = 3_000_000         # the shortest that a run sets
+RETENTION_US = 3_000_000  # the shortest that a run sets
 
 SCHEMA = proto_schema.load("client/proto/wire.proto")
 RELATIONS = {"=": "EQUAL", "!=": "NOT_EQUAL", "<": "LESS", ">": "GREATER"}
 # The kinds whose name in the journal differs from their field in Command.
-COMMAND_FIELDS = {"cas": "compare_and_set", "open": "open_session", "keep": "keep_session", "close": "close_session",
-                  "set_user": "change_access", "revoke": "revoke_sessions", "compact": "compact_history"}
+COMMAND_FIELDS = {
+    "cas": "compare_and_set",
+    "open": "open_session",
+    "keep": "keep_session",
+    "close": "close_session",
+    "set_user": "change_access",
+    "revoke": "revoke_sessions",
+    "compact": "compact_history",
+}
 UPDATES = ("increment", "append", "touch")
 SORT_FIELDS = ("key", "version", "create_index", "mod_index", "value")
 
@@ -44,8 +51,9 @@ def abbreviate(data: bytes) -> str:
 
 def encode_command(command: Json) -> bytes:
     idempotency = {"key": command["idempotency_key"]} if "idempotency_key" in command else None
-    return SCHEMA.encode("Command", {COMMAND_FIELDS.get(command["kind"], command["kind"]): _body(command),
-                                     "idempotency": idempotency})
+    return SCHEMA.encode(
+        "Command", {COMMAND_FIELDS.get(command["kind"], command["kind"]): _body(command), "idempotency": idempotency}
+    )
 
 
 def access_basis(policy: Json) -> int:
@@ -65,8 +73,10 @@ def _user_change(command: Json) -> Json:
         return dict(users=[user])
     role = f"etcd:{command['name']}"
     ranges = [dict(first="a", read=True), dict(first="b", last="d", write=True)]
-    return dict(users=[dict(user, roles=[role], has_secret=True, hash="$2a$04$" + "." * 53)],
-                roles=[dict(name=role, ranges=ranges, joins_grants=True)])
+    return dict(
+        users=[dict(user, roles=[role], has_secret=True, hash="$2a$04$" + "." * 53)],
+        roles=[dict(name=role, ranges=ranges, joins_grants=True)],
+    )
 
 
 def _body(command: Json) -> Json:
@@ -75,8 +85,14 @@ def _body(command: Json) -> Json:
     bodies: dict[str, Callable[[], Json]] = {
         "put": lambda: dict(key=key, value=value, return_previous=previous, ttl_us=ttl_us, lease=lease),
         "delete": lambda: dict(key=key, return_previous=previous),
-        "cas": lambda: dict(key=key, value=value, mod_index=command["mod_index"], attach=command.get("attach", False),
-                            lease=lease, keep_ttl=command.get("keep_ttl")),
+        "cas": lambda: dict(
+            key=key,
+            value=value,
+            mod_index=command["mod_index"],
+            attach=command.get("attach", False),
+            lease=lease,
+            keep_ttl=command.get("keep_ttl"),
+        ),
         "increment": lambda: dict(key=key, by=command["by"]),
         "append": lambda: dict(key=key, value=value),
         "touch": lambda: dict(key=key, ttl_us=ttl_us),
@@ -89,20 +105,27 @@ def _body(command: Json) -> Json:
         "verify": lambda: dict(first=command["first"]),
         "update_backups": lambda: command["fields"],
         "change_global": lambda: command["fields"],
-        "revoke": lambda: dict(id=None if command.get("id") is None else [command["id"]], owner=command.get("owner", "")),
+        "revoke": lambda: dict(
+            id=None if command.get("id") is None else [command["id"]], owner=command.get("owner", "")
+        ),
         "range_transaction": lambda: _transaction(command, _range_comparison, _range_operation),
-        "change_history": lambda: (dict(enable=HISTORY, retention_us=command["retention_us"]) if command["enable"] else
-                                   dict(disable=True)),
+        "change_history": lambda: (
+            dict(enable=HISTORY, retention_us=command["retention_us"]) if command["enable"] else dict(disable=True)
+        ),
         "compact": lambda: dict(index=command["past"]),
         "grant_lease": lambda: dict(id=lease, ttl_us=ttl_us),
         "keep_lease": lambda: dict(id=lease),
-        "revoke_lease": lambda: dict(id=lease)}
+        "revoke_lease": lambda: dict(id=lease),
+    }
     return bodies[command["kind"]]()
 
 
 def _transaction(command: Json, comparison: Callable[[Json], Json], operation: Callable[[Json], Json]) -> Json:
-    return dict(compare=map(comparison, command["if"]), then=map(operation, command["then"]),
-                otherwise=map(operation, command["else"]))
+    return dict(
+        compare=map(comparison, command["if"]),
+        then=map(operation, command["then"]),
+        otherwise=map(operation, command["else"]),
+    )
 
 
 def _operation(operation: Json) -> Json:
@@ -123,23 +146,45 @@ def _range(part: Json) -> Json:
 
 
 def _range_comparison(comparison: Json) -> Json:
-    return {"range": _range(comparison), "or_absent": comparison.get("or_absent"),
-            **_condition(comparison["is"], comparison["target"], comparison["operand"])}
+    return {
+        "range": _range(comparison),
+        "or_absent": comparison.get("or_absent"),
+        **_condition(comparison["is"], comparison["target"], comparison["operand"]),
+    }
 
 
 def _range_operation(part: Json) -> Json:
     if part["kind"] == "put":
-        return {"put": dict(key=part["first"], value=expand(part.get("value", "")), return_previous=part["previous"],
-                            lease=part.get("lease"), ttl_us=part.get("ttl_us"), keep_value=part.get("keep") == "value",
-                            keep_lease=part.get("keep") == "lease", keep_expiry=part.get("keep_expiry"))}
+        return {
+            "put": dict(
+                key=part["first"],
+                value=expand(part.get("value", "")),
+                return_previous=part["previous"],
+                lease=part.get("lease"),
+                ttl_us=part.get("ttl_us"),
+                keep_value=part.get("keep") == "value",
+                keep_lease=part.get("keep") == "lease",
+                keep_expiry=part.get("keep_expiry"),
+            )
+        }
     if part["kind"] in UPDATES:
-        return {"put": dict(key=part["first"], update=part["kind"].upper(), return_previous=part["previous"],
-                            value=expand(part.get("value", "")), by=part.get("by"), ttl_us=part.get("ttl_us"))}
+        return {
+            "put": dict(
+                key=part["first"],
+                update=part["kind"].upper(),
+                return_previous=part["previous"],
+                value=expand(part.get("value", "")),
+                by=part.get("by"),
+                ttl_us=part.get("ttl_us"),
+            )
+        }
     if part["kind"] == "delete":
         return {"delete": dict(range=_range(part), return_previous=part["previous"])}
     if part["kind"] == "read":
         options = ("limit", "keys_only", "count_only", "descending", "min_mod_index", "max_create_index", "as_of")
-        return {"read": dict(range=_range(part), sort_by=part["sort_by"].upper(), **{name: part[name] for name in options})}
+        return {
+            "read": dict(range=_range(part), sort_by=part["sort_by"].upper(), **{name: part[name] for name in options})
+        }
     return {"transaction": _body(part)}
 
 
@@ -156,15 +201,29 @@ def write_request(command: bytes, deadline_ms: int) -> Request:
     return wire.WRITE, header(deadline_ms), command
 
 
-def scan_request(start: str, end: str, level: wire.Freshness, deadline_ms: int, cursor: int = 0, page_items: int = 0) -> Request:
+def scan_request(
+    start: str, end: str, level: wire.Freshness, deadline_ms: int, cursor: int = 0, page_items: int = 0
+) -> Request:
     fields: Json = dict(cursor=cursor) if cursor else dict(freshness=level.encode(), first=start, last=end)
     return wire.SCAN, request_header("ScanRequest", deadline_ms, max_items=page_items, **fields), b""
 
 
 def listing_request(prefix: str, end: str, separator: str, level: wire.Freshness, deadline_ms: int) -> Request:
     """Its small pages end between groups."""
-    return wire.SCAN, request_header("ScanRequest", deadline_ms, freshness=level.encode(), first=prefix, last=end, max_items=2,
-                                     separator=separator, prefix_bytes=len(prefix)), b""
+    return (
+        wire.SCAN,
+        request_header(
+            "ScanRequest",
+            deadline_ms,
+            freshness=level.encode(),
+            first=prefix,
+            last=end,
+            max_items=2,
+            separator=separator,
+            prefix_bytes=len(prefix),
+        ),
+        b"",
+    )
 
 
 def multi_get_request(keys: list[str], level: wire.Freshness, deadline_ms: int) -> Request:
@@ -181,7 +240,11 @@ def versions_request(key: str, level: wire.Freshness, deadline_ms: int) -> Reque
 
 def lease_request(lease: int, level: wire.Freshness, deadline_ms: int) -> Request:
     """One lease with its keys, or all leases if `lease` is 0."""
-    return wire.LEASES, request_header("LeaseRequest", deadline_ms, freshness=level.encode(), id=lease, with_keys=lease != 0), b""
+    return (
+        wire.LEASES,
+        request_header("LeaseRequest", deadline_ms, freshness=level.encode(), id=lease, with_keys=lease != 0),
+        b"",
+    )
 
 
 def watch_request(start: str, end: str, after: wire.Token | None, deadline_ms: int, previous: bool = False) -> Request:
@@ -193,18 +256,40 @@ def write_answer(reply: wire.Reply) -> Json:
     result = SCHEMA.decode("WriteResult", reply.value)
     parts = [[part.found, abbreviate(part.value), part.mod_index] for part in result.results]
     code = reply.because if reply.because == wire.Code.LOCK_LOST else reply.code
-    return {"code": code.name, "have": reply.have, "found": reply.found, "value": abbreviate(result.value),
-            "mod_index": result.value_mod_index, "succeeded": result.succeeded, "results": parts, "deleted": result.deleted,
-            "resume": result.resume.decode(), "ttl_us": result.ttl_us, "lease": result.lease, "floor": result.floor,
-            "ranges": _range_results(result.range_transaction)}
+    return {
+        "code": code.name,
+        "have": reply.have,
+        "found": reply.found,
+        "value": abbreviate(result.value),
+        "mod_index": result.value_mod_index,
+        "succeeded": result.succeeded,
+        "results": parts,
+        "deleted": result.deleted,
+        "resume": result.resume.decode(),
+        "ttl_us": result.ttl_us,
+        "lease": result.lease,
+        "floor": result.floor,
+        "ranges": _range_results(result.range_transaction),
+    }
 
 
 def _range_results(result: Message | None) -> list[Any]:
     """As range_model.py describes them."""
     if result is None:
         return []
-    return [result.succeeded, [[[_item(item) for item in part.field("items")], part.count, part.more,
-                                _range_results(part.transaction), part.number] for part in result.results]]
+    return [
+        result.succeeded,
+        [
+            [
+                [_item(item) for item in part.field("items")],
+                part.count,
+                part.more,
+                _range_results(part.transaction),
+                part.number,
+            ]
+            for part in result.results
+        ],
+    ]
 
 
 def _item(item: Message) -> list[Any]:
@@ -238,16 +323,24 @@ def page_versions(data: bytes) -> Json:
 def page_leases(data: bytes) -> Json:
     """Each lease is [id, ttl_us]."""
     page = SCHEMA.decode("LeasePage", data)
-    return {"leases": [[lease.id, lease.ttl_us] for lease in page.leases], "keys": [key.decode() for key in page.field("keys")],
-            "more": page.next_id != 0}
+    return {
+        "leases": [[lease.id, lease.ttl_us] for lease in page.leases],
+        "keys": [key.decode() for key in page.field("keys")],
+        "more": page.next_id != 0,
+    }
 
 
 def page_previous(data: bytes) -> list[str | None]:
     """The previous value of each change in a watch page."""
-    return [abbreviate(change.previous) if "previous" in change else None for change in SCHEMA.decode("WatchPage", data).changes]
+    return [
+        abbreviate(change.previous) if "previous" in change else None
+        for change in SCHEMA.decode("WatchPage", data).changes
+    ]
 
 
 def page_changes(data: bytes) -> tuple[list[list[Any]], int]:
     """[index, key, value or None] of each change, and the index up to which they are complete."""
     page = SCHEMA.decode("WatchPage", data)
-    return [[change.index, change.key.decode(), _value(change)] for change in page.changes], page.next.index if page.next else 0
+    return [
+        [change.index, change.key.decode(), _value(change)] for change in page.changes
+    ], page.next.index if page.next else 0

@@ -46,7 +46,7 @@ def _transaction(staged: Staged, command: Json) -> Json:
 
 def _delete_range(staged: Staged, command: Json) -> Json:
     present = list(staged.present(command["first"], command["last"]))
-    deleted, left = present[:command["max_keys"]], present[command["max_keys"]:]
+    deleted, left = present[: command["max_keys"]], present[command["max_keys"] :]
     staged.records = dict.fromkeys(deleted)
     return {"deleted": len(deleted), "resume": left[0] if left else ""}
 
@@ -123,6 +123,13 @@ def _revoke_lease(staged: Staged, command: Json) -> Json:
     return {"deleted": len(staged.records)}
 
 
-COMMANDS = {"transaction": _transaction, "delete_range": _delete_range, "range_transaction": range_model.execute,
-            "change_history": _change_history, "compact": _compact, "grant_lease": _grant_lease, "keep_lease": _keep_lease,
-            "revoke_lease": _revoke_lease}
+COMMANDS = {
+    "transaction": _transaction,
+    "delete_range": _delete_range,
+    "range_transaction": range_model.execute,
+    "change_history": _change_history,
+    "compact": _compact,
+    "grant_lease": _grant_lease,
+    "keep_lease": _keep_lease,
+    "revoke_lease": _revoke_lease,
+}

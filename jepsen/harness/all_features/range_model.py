@@ -40,7 +40,9 @@ def _as_seen(staged: Staged, records: dict[str, Record]) -> dict[str, Record]:
     """While history is off, every record counts as the first version of its key."""
     if staged.state.history(staged.index).enabled:
         return records
-    return {key: dataclasses.replace(record, create_index=record.mod_index, version=1) for key, record in records.items()}
+    return {
+        key: dataclasses.replace(record, create_index=record.mod_index, version=1) for key, record in records.items()
+    }
 
 
 def _present(staged: Staged, part: Json) -> dict[str, Record]:
@@ -74,8 +76,10 @@ def _holds(staged: Staged, comparison: Json) -> bool:
 
 
 def _items(staged: Staged, records: dict[str, Record], keys_only: bool = False) -> list[list[Any]]:
-    return [[key, "" if keys_only else record.value, record.mod_index, *staged.state.metadata(key, record, staged.index)]
-            for key, record in records.items()]
+    return [
+        [key, "" if keys_only else record.value, record.mod_index, *staged.state.metadata(key, record, staged.index)]
+        for key, record in records.items()
+    ]
 
 
 def _put(staged: Staged, put: Json) -> list[Any]:
@@ -99,7 +103,13 @@ def _update(staged: Staged, update: Json) -> list[Any]:
 
 
 def _write_result(staged: Staged, write: Json, old: Record | None, total: int = 0) -> list[Any]:
-    return [_items(staged, {write["first"]: old} if old and write["previous"] else {}), int(old is not None), False, [], total]
+    return [
+        _items(staged, {write["first"]: old} if old and write["previous"] else {}),
+        int(old is not None),
+        False,
+        [],
+        total,
+    ]
 
 
 def _delete(staged: Staged, delete: Json) -> list[Any]:
@@ -117,10 +127,16 @@ def _read(staged: Staged, read: Json) -> list[Any]:
     records = _records_at(staged, read, read["as_of"]) if read["as_of"] else _present(staged, read)
     if read["count_only"]:
         return [[], len(records), False, [], 0]
-    passed = [(key, record) for key, record in records.items()
-              if record.mod_index >= read["min_mod_index"] and (record.create_index or 0) <= (read["max_create_index"] or 2**64)]
-    passed.sort(key=lambda item: _field(item[0], item[1], read["sort_by"]), reverse=read["descending"])  # ties stay in key order
-    kept = dict(passed[:read["limit"] or None])
+    passed = [
+        (key, record)
+        for key, record in records.items()
+        if record.mod_index >= read["min_mod_index"]
+        and (record.create_index or 0) <= (read["max_create_index"] or 2**64)
+    ]
+    passed.sort(
+        key=lambda item: _field(item[0], item[1], read["sort_by"]), reverse=read["descending"]
+    )  # ties stay in key order
+    kept = dict(passed[: read["limit"] or None])
     return [_items(staged, kept, read["keys_only"]), len(records), len(kept) < len(passed), [], 0]
 
 
@@ -128,4 +144,10 @@ def _nested(staged: Staged, command: Json) -> list[Any]:
     return [[], 0, False, _transaction(staged, command), 0]
 
 
-OPERATIONS = {"put": _put, "delete": _delete, "read": _read, "range_transaction": _nested, **dict.fromkeys(UPDATES, _update)}
+OPERATIONS = {
+    "put": _put,
+    "delete": _delete,
+    "read": _read,
+    "range_transaction": _nested,
+    **dict.fromkeys(UPDATES, _update),
+}

@@ -35,4 +35,6 @@ def has_unexplained_corruption(node: Node) -> bool:
 
 
 def first_finding(node: Node) -> str:
-    return next((line[line.index(text):] for line in node.log_text().splitlines() for text in FINDINGS if text in line), "")
+    return next(
+        (line[line.index(text) :] for line in node.log_text().splitlines() for text in FINDINGS if text in line), ""
+    )

@@ -16,7 +16,7 @@ from processes import BIN
 WORKLOADS = ("lock", "election")
 CLIENTS = 5
 RATE_SHARE = 0.03  # of --rate, for each workload
-EXIT_MARGIN = 10   # seconds before its own end from which a workload gets no signal
+EXIT_MARGIN = 10  # seconds before its own end from which a workload gets no signal
 
 
 class RecipeRun:
@@ -28,8 +28,15 @@ class RecipeRun:
         self._ends_at = time.monotonic() + plan.seconds
         part = replace(plan, workload=workload, clients=CLIENTS, rate=max(1.0, plan.rate * RATE_SHARE))
         header = {**plan.members, "recovery_us": int(plan.recovery * 1e6), "timeout_us": int(plan.timeout * 1e6)}
-        self._driver = Driver(part, cluster.endpoints(), self._history, recording.origin_us, header,
-                              environment=cluster.environment, regions=cluster.network.client_routes.values())
+        self._driver = Driver(
+            part,
+            cluster.endpoints(),
+            self._history,
+            recording.origin_us,
+            header,
+            environment=cluster.environment,
+            regions=cluster.network.client_routes.values(),
+        )
 
     def kill(self) -> None:
         self._driver.kill()
@@ -49,11 +56,19 @@ class RecipeRun:
         with open(self._main_history, encoding="utf-8") as lines, open(self._history, "a", encoding="utf-8") as history:
             history.writelines(line for line in lines if line.startswith('{"fault":'))
         results_path = self._history.with_suffix(".results.json")
-        done = subprocess.run([BIN / "quorate-check", "--results", results_path, self._history], capture_output=True, text=True,
-                              check=False)
+        done = subprocess.run(
+            [BIN / "quorate-check", "--results", results_path, self._history],
+            capture_output=True,
+            text=True,
+            check=False,
+        )
         if done.returncode not in (VALID, INVALID, UNKNOWN):
             return outcome.row(name, "unknown", f"{self._history.name} could not be checked: {done.stderr.strip()}", 0)
         results = json.loads(results_path.read_text(encoding="utf-8"))
         found = "; ".join(f"{one['checker']}: {one['sentence']}" for one in results["violations"][:3])
-        return outcome.row(name, results["valid"], f"{results['operations']} operations in {self._history.name}"
-                           + (f": {found}" if found else ""), results["operations"])
+        return outcome.row(
+            name,
+            results["valid"],
+            f"{results['operations']} operations in {self._history.name}" + (f": {found}" if found else ""),
+            results["operations"],
+        )

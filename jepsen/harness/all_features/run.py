@@ -23,8 +23,8 @@ from harness.all_features.rebuilds import has_unexplained_rebuild
 from harness.plan import Plan
 from harness.recording import Recording
 
-TIMEOUT = 60       # seconds for the set-up, and again for the shutdown
-START_DELAY = 0.5   # seconds; no write must cause a flush before the first crash
+TIMEOUT = 60  # seconds for the set-up, and again for the shutdown
+START_DELAY = 0.5  # seconds; no write must cause a flush before the first crash
 STEPS_SHARE = 0.03  # of --rate: scenarios per second of each client
 WRITERS, READERS, WATCHERS, LOCKERS = 3, 2, 1, 2
 FLUSH = (wire.SNAPSHOT, messages.header(3000), b"")
@@ -68,18 +68,31 @@ class Run:
 
     def __enter__(self) -> "Run":
         # The put ensures that history begins at the command that switches it on, as the model expects.
-        for words in ("put setup done", f"role set features --grant read,write,watch:{PREFIX}",
-                      "user set writer --roles features", "user set locker --roles features"):
-            wait_until(lambda: self._cluster.quorate(*words.split(), env={**os.environ, **self._cluster.operator})[0] == 0,
-                       TIMEOUT, f"`quorate {words}` failed")
+        for words in (
+            "put setup done",
+            f"role set features --grant read,write,watch:{PREFIX}",
+            "user set writer --roles features",
+            "user set locker --roles features",
+        ):
+            wait_until(
+                lambda: self._cluster.quorate(*words.split(), env={**os.environ, **self._cluster.operator})[0] == 0,
+                TIMEOUT,
+                f"`quorate {words}` failed",
+            )
         # A strong read makes each node apply the users before any client is judged by them.
         operator = self._caller("operator")
         for node, intruder in zip(self._cluster, self._intruders):
-            wait_until(lambda: operator.read(node, wire.STRONG, {"keys": [PREFIX]}) and intruder.is_denied(),
-                       TIMEOUT, f"node {node.id} does not enforce permissions")
+            wait_until(
+                lambda: operator.read(node, wire.STRONG, {"keys": [PREFIX]}) and intruder.is_denied(),
+                TIMEOUT,
+                f"node {node.id} does not enforce permissions",
+            )
             if self._plan.old:  # before 0.2.0, a restarted node enforced only the permissions that it had flushed
-                wait_until(lambda: (reply := operator.call_once(node, FLUSH)) and reply.ok,
-                           TIMEOUT, f"node {node.id} does not flush")
+                wait_until(
+                    lambda: (reply := operator.call_once(node, FLUSH)) and reply.ok,
+                    TIMEOUT,
+                    f"node {node.id} does not flush",
+                )
         leader = self._cluster.leader()
         with wire.Connection(leader.address, TIMEOUT, tls=leader.tls) as connection:
             self._cluster_id = connection.cluster_id
@@ -111,14 +124,18 @@ class Run:
         steps += [clients.Locker(self._caller("locker"), self._caller("operator")).step for _ in range(LOCKERS)]
         steps.append(HttpReader(self._caller("writer"), tls_context(self._certs, "writer")).step)
         self._threads = [self._thread(self._repeat, step, pause) for step in steps]
-        self._threads.append(self._thread(self._repeat, clients.Administrator(self._caller("operator"), self._cluster).step, 1.5))
+        self._threads.append(
+            self._thread(self._repeat, clients.Administrator(self._caller("operator"), self._cluster).step, 1.5)
+        )
         self._threads.append(self._thread(self._await_features, self._caller("operator")))
-        for step, step_pause in ((history_clients.Historian(self._caller("operator")).step, 0.5),
-                                 (history_clients.RangeWriter(self._caller("writer")).step, pause),
-                                 (history_clients.Tenant(self._caller("writer")).step, pause),
-                                 (EtcdReader(self._caller("writer"), tls_context(self._certs, "writer")).step, pause),
-                                 (EtcdReader(self._caller("operator"), tls_context(self._certs, "operator")).snapshot, 1.0),
-                                 (history_clients.PastReader(self._caller("writer")).step, pause)):
+        for step, step_pause in (
+            (history_clients.Historian(self._caller("operator")).step, 0.5),
+            (history_clients.RangeWriter(self._caller("writer")).step, pause),
+            (history_clients.Tenant(self._caller("writer")).step, pause),
+            (EtcdReader(self._caller("writer"), tls_context(self._certs, "writer")).step, pause),
+            (EtcdReader(self._caller("operator"), tls_context(self._certs, "operator")).snapshot, 1.0),
+            (history_clients.PastReader(self._caller("writer")).step, pause),
+        ):
             self._threads.append(self._thread(self._repeat, functools.partial(self._if_history, step), step_pause))
         self._intruder_threads = [self._thread(intruder.run, self._stop_intruders) for intruder in self._intruders]
 
@@ -130,6 +147,7 @@ class Run:
                 pass  # the journal has the unanswered writes
             except Exception:  # pylint: disable=broad-except
                 self._crashes.append(traceback.format_exc())
+
         thread = threading.Thread(target=guarded, name="all-features", daemon=True)
         thread.start()
         return thread
@@ -193,7 +211,9 @@ class Run:
             node.signal(operator.chance.choice((signal.SIGTERM, signal.SIGKILL)))
         problems = {node.id: self._restart(node) for node in self._cluster}
         for node in self._cluster:
-            self._journal.add({"f": "restart", "node": node.id, "problem": problems[node.id] or self._await_data(node, operator)})
+            self._journal.add(
+                {"f": "restart", "node": node.id, "problem": problems[node.id] or self._await_data(node, operator)}
+            )
         for writer in self._writers:  # their sessions have survived
             writer.send({"kind": "put", "key": clients.DATA_KEYS[0], "value": "last"})
         if operator.feature_version() >= HISTORY_VERSION:
@@ -216,8 +236,12 @@ class Run:
             read = caller.read(node, wire.STRONG, {"first": PREFIX, "last": END})
             if has_unexplained_rebuild(node):
                 return f"could not load its database and set it aside: see node{node.id}.log"
-            left = [key for key, (_, _, has_ttl) in (read["items"] if read else {}).items()
-                    if key.startswith(LOCKS) or (key.startswith(EXPIRING) and (has_ttl or key in history_clients.LEASED_KEYS))]
+            left = [
+                key
+                for key, (_, _, has_ttl) in (read["items"] if read else {}).items()
+                if key.startswith(LOCKS)
+                or (key.startswith(EXPIRING) and (has_ttl or key in history_clients.LEASED_KEYS))
+            ]
             if read and not left:
                 return ""
             if self._journal.abandoned.wait(0.2):
@@ -227,5 +251,12 @@ class Run:
         with open(history, encoding="utf-8") as lines:
             denied = [json.loads(line) for line in lines if '"code":"DENIED"' in line]
         for operation in denied:
-            self._journal.add({"f": "denied", "user": "client", "node": operation.get("node", 0),
-                               "returned": operation["invoked"], "message": f"operation #{operation['op']}"})
+            self._journal.add(
+                {
+                    "f": "denied",
+                    "user": "client",
+                    "node": operation.get("node", 0),
+                    "returned": operation["invoked"],
+                    "message": f"operation #{operation['op']}",
+                }
+            )

@@ -76,7 +76,7 @@ class Versioned(Generic[Name, Value]):
         return self._versions[name][position - 1][1] if position else None
 
     def between(self, name: Name, after: int, through: int) -> list[tuple[int, Value | None]]:
-        return self._versions.get(name, [])[self._position(name, after):self._position(name, through)]
+        return self._versions.get(name, [])[self._position(name, after) : self._position(name, through)]
 
     def _position(self, name: Name, index: int) -> int:
         return bisect.bisect_right(self._versions.get(name, []), index, key=lambda version: version[0])
@@ -97,7 +97,9 @@ class State:
         return self.records.get(key, index)
 
     def attached(self, lease: int, index: int) -> dict[str, Record]:
-        return {key: record for key in self.records.names() if (record := self.get(key, index)) and record.lease == lease}
+        return {
+            key: record for key in self.records.names() if (record := self.get(key, index)) and record.lease == lease
+        }
 
     def history(self, index: int) -> HistorySetting:
         return self.settings[bisect.bisect_right(self.settings, index, key=lambda setting: setting[0]) - 1][1]
@@ -111,7 +113,9 @@ class State:
 
     def changes(self, after: int, through: int) -> list[Change]:
         """What a watch reports, apart from expiries."""
-        return self._changes[bisect.bisect_left(self._changes, (after + 1,)):bisect.bisect_left(self._changes, (through + 1,))]
+        return self._changes[
+            bisect.bisect_left(self._changes, (after + 1,)) : bisect.bisect_left(self._changes, (through + 1,))
+        ]
 
     def commit(self, index: int, records: dict[str, Record | None]) -> None:
         for key, record in sorted(records.items()):
@@ -143,7 +147,9 @@ class Staged:
         return found
 
     def new_record(self, value: str, ttl_us: int = 0, lease: int = 0) -> Record:
-        return Record(value, self.index, Lifetime(ttl_us, self.invoked), lease, self.lease(lease) if lease else Lifetime())
+        return Record(
+            value, self.index, Lifetime(ttl_us, self.invoked), lease, self.lease(lease) if lease else Lifetime()
+        )
 
     def set(self, key: str, record: Record | None) -> None:
         """A key's version rises once per index, however often the command writes it."""

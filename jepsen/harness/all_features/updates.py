@@ -6,7 +6,7 @@ import re
 from harness.all_features.messages import Json
 from harness.all_features.state import Lifetime, Record, Rejected, Staged
 
-INT64 = range(-2**63, 2**63)
+INT64 = range(-(2**63), 2**63)
 
 
 def number(record: Record | None) -> int:

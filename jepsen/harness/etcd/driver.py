@@ -14,8 +14,15 @@ START_TIMEOUT = 30
 
 
 class EtcdDriver(ThreadDriver):
-    def __init__(self, plan: Any, cluster: Cluster, history: str, origin_us: int, header: Json,
-                 on_progress: Callable[[dict[str, int]], None]) -> None:
+    def __init__(
+        self,
+        plan: Any,
+        cluster: Cluster,
+        history: str,
+        origin_us: int,
+        header: Json,
+        on_progress: Callable[[dict[str, int]], None],
+    ) -> None:
         header = {"workload": plan.workload, "model": plan.kind.model, **header}
         super().__init__(plan, history, origin_us, header, on_progress)
         self.workload: Workload = plan.kind.load()()
@@ -27,9 +34,11 @@ class EtcdDriver(ThreadDriver):
     def start_clients(self) -> list[threading.Thread]:
         with contextlib.closing(self._new_worker("probe")) as probe:
             for node in self._cluster:
+
                 def serves() -> bool:
                     probe.node = node
                     return bool(probe.call(None, "Range", key="probe")) and probe.node is node
+
                 wait_until(serves, START_TIMEOUT, f"the etcd port of node {node.id} serves no reads")
         self.workload.start(self._new_worker)
         clients = super().start_clients()

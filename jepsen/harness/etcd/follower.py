@@ -8,7 +8,7 @@ from etcd_client import GrpcError, Message, Stream
 from harness.etcd.worker import Worker, prefixed
 
 PROGRESS_INTERVAL = 0.3  # seconds between progress requests
-SILENCE_LIMIT = 4        # seconds without a message, after which the node is presumed dead
+SILENCE_LIMIT = 4  # seconds without a message, after which the node is presumed dead
 
 
 class Follower:
@@ -43,10 +43,16 @@ class Follower:
     def _follow(self) -> None:
         self.position = self.start_revision() - 1
         stream = self.worker.connection().stream("Watch", {"hasleader": "true"})
-        stream.send(create_request={**prefixed(self.prefix), "start_revision": self.position + 1, "progress_notify": True})
+        stream.send(
+            create_request={**prefixed(self.prefix), "start_revision": self.position + 1, "progress_notify": True}
+        )
         heard = asked = time.monotonic()
         end = heard + self._lifetime * self.worker.chance.uniform(0.1, 1.9)
-        while self.position and time.monotonic() < min(end, heard + SILENCE_LIMIT) and not self.worker.driver.stopping.is_set():
+        while (
+            self.position
+            and time.monotonic() < min(end, heard + SILENCE_LIMIT)
+            and not self.worker.driver.stopping.is_set()
+        ):
             if time.monotonic() > asked + PROGRESS_INTERVAL:
                 asked = time.monotonic()
                 stream.send(progress_request={})

@@ -18,7 +18,12 @@ def choose(chance: random.Random, method: str, request: Json) -> tuple[str, Json
     wrapped: list[str] = []
     for _ in range(chance.choice(DEPTHS)):
         branch, relation = chance.choice((("success", "NOT_EQUAL"), ("failure", "EQUAL")))
-        comparison = {"key": key, "target": "MOD", "result": relation, "mod_revision": 2**62}  # No key has this revision.
+        comparison = {
+            "key": key,
+            "target": "MOD",
+            "result": relation,
+            "mod_revision": 2**62,
+        }  # No key has this revision.
         wrapped.append(OPERATIONS[method])
         method, request = "Txn", {"compare": [comparison], branch: [{f"request_{wrapped[-1]}": request}]}
 
@@ -28,4 +33,5 @@ def choose(chance: random.Random, method: str, request: Json) -> tuple[str, Json
             inner = getattr(inner.responses[0], f"response_{name}")
         inner["header"] = reply.header
         return inner
+
     return method, request, unwrap

@@ -53,5 +53,12 @@ def check(leases: list[Lease]) -> Json:
     if not checked:
         return dict(outcome.row("leases", "unknown", "nothing was checked", 0))
     renewals, deletes = sum(len(lease.renewed) - 1 for lease in leases), sum(len(lease.deletes) for lease in leases)
-    return dict(outcome.row("leases", True, f"none of {len(leases)} leases with {renewals} renewals ended early, "
-                                            f"and a watch saw {deletes} of them lose all keys at one revision", checked))
+    return dict(
+        outcome.row(
+            "leases",
+            True,
+            f"none of {len(leases)} leases with {renewals} renewals ended early, "
+            f"and a watch saw {deletes} of them lose all keys at one revision",
+            checked,
+        )
+    )

@@ -34,8 +34,9 @@ class DeleteWatcher(Follower):
         return reply.header.revision if reply else 0
 
     def deliver(self, events: list[Message], through: int) -> None:
-        counts = collections.Counter((int(event.kv.key.split(b"/")[1]), event.kv.mod_revision)
-                                     for event in events if event.type == "DELETE")
+        counts = collections.Counter(
+            (int(event.kv.key.split(b"/")[1]), event.kv.mod_revision) for event in events if event.type == "DELETE"
+        )
         for (lease, revision), keys in counts.items():
             self._leases[lease].deletes.append((self.worker.driver.now_us(), revision, keys))
 
@@ -63,7 +64,9 @@ class Leases(Workload):
         elif choice < 0.3:
             self._time_to_live(worker, worker.chance.choice(self._attached[-RECENT:]))
         else:
-            self._read(worker, worker.chance.choice(self._attached[-RECENT:] if choice < 0.9 else self._attached), False)
+            self._read(
+                worker, worker.chance.choice(self._attached[-RECENT:] if choice < 0.9 else self._attached), False
+            )
 
     def conclude(self, worker: Worker) -> None:
         for lease in self._attached[-RECENT:]:
@@ -81,8 +84,10 @@ class Leases(Workload):
         operation, managed = worker.begin("write", key=name_of(lease), value="held"), worker.chance.random() < 0.6
         if not managed:
             operation["ttl_us"] = max(0, invoked + lease.ttl_us - operation["invoked"])
-        puts = [{"request_put": {"key": f"{name_of(lease)}{number}", "value": "held", "lease": lease.id}}
-                for number in range(KEYS_PER_LEASE)]
+        puts = [
+            {"request_put": {"key": f"{name_of(lease)}{number}", "value": "held", "lease": lease.id}}
+            for number in range(KEYS_PER_LEASE)
+        ]
         if reply := worker.call(operation, "Txn", success=puts):
             worker.finish(operation, revision=reply.header.revision)
             lease.attached = reply.header.revision
@@ -102,7 +107,9 @@ class Leases(Workload):
     @staticmethod
     def _keep_alive(worker: Worker, lease: Lease) -> None:
         invoked = worker.driver.now_us()
-        reply = worker.call(None, "LeaseTimeToLive" if worker.bug == "etcd-lost-keep-alive" else "LeaseKeepAlive", ID=lease.id)
+        reply = worker.call(
+            None, "LeaseTimeToLive" if worker.bug == "etcd-lost-keep-alive" else "LeaseKeepAlive", ID=lease.id
+        )
         if reply and reply.TTL > 0:
             lease.renewed.append(invoked)
         elif reply:

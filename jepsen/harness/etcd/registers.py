@@ -34,18 +34,27 @@ class Registers(Workload):
             worker.driver.stopping.wait(0.05)
         if seen.kvs:
             old = seen.kvs[0].value.decode()
-            comparisons = [{"target": "VALUE", "value": old}, {"target": "MOD", "mod_revision": seen.kvs[0].mod_revision}]
+            comparisons = [
+                {"target": "VALUE", "value": old},
+                {"target": "MOD", "mod_revision": seen.kvs[0].mod_revision},
+            ]
         else:
             old = None
             comparisons = [{"target": "CREATE", "create_revision": 0}, {"target": "VERSION", "version": 0}]
         operation = worker.begin("cas", key=key)
         new = f"v{operation['op']}"
         operation["value"] = [old, new]
-        reply = worker.call_in_any_form(operation, "Txn", compare=[{"key": key, **worker.chance.choice(comparisons)}],
-                                        success=[{"request_put": {"key": key, "value": new}}],
-                                        failure=[{"request_range": {"key": key}}])
+        reply = worker.call_in_any_form(
+            operation,
+            "Txn",
+            compare=[{"key": key, **worker.chance.choice(comparisons)}],
+            success=[{"request_put": {"key": key, "value": new}}],
+            failure=[{"request_range": {"key": key}}],
+        )
         if reply and reply.succeeded:
             worker.finish(operation, revision=reply.header.revision)
         elif reply:
             found = reply.responses[0].response_range.kvs
-            worker.finish(operation, type="fail", error={"code": "COMPARE_FAILED", "have": found[0].mod_revision if found else 0})
+            worker.finish(
+                operation, type="fail", error={"code": "COMPARE_FAILED", "have": found[0].mod_revision if found else 0}
+            )

@@ -29,5 +29,9 @@ class Reported:
         return self._by_node.get(node, 0) if request.get("serializable") else self.highest()
 
     def check(self, at_us: int, subject: str, revision: int, required: int) -> None:
-        self.tally.add(at_us, None if revision >= required else
-                       f"{subject} was answered at revision {revision}, although {required} had been reported before it began")
+        self.tally.add(
+            at_us,
+            None
+            if revision >= required
+            else f"{subject} was answered at revision {revision}, although {required} had been reported before it began",
+        )

@@ -22,7 +22,11 @@ class Step(NamedTuple):
     def request(self) -> Json:
         if self.kind == "w":
             return {"request_put": {"key": self.first, "value": self.value}}
-        return {"request_range" if self.kind == "scan" else "request_delete_range": {"key": self.first, "range_end": self.last}}
+        return {
+            "request_range"
+            if self.kind == "scan"
+            else "request_delete_range": {"key": self.first, "range_end": self.last}
+        }
 
     def recorded(self, found: Message | None = None) -> list[Any]:
         if self.kind == "w":
@@ -55,8 +59,9 @@ class Transactions(Workload):
         self._unacknowledged: list[str] = []  # the keys of their receipts
 
     def step(self, worker: Worker) -> None:
-        action = worker.chance.choices((self._atomic, self._optimistic, self._read_only, self._scan_any, self._scan_past),
-                                       (25, 30, 15, 20, 10))[0]
+        action = worker.chance.choices(
+            (self._atomic, self._optimistic, self._read_only, self._scan_any, self._scan_past), (25, 30, 15, 20, 10)
+        )[0]
         action(worker)
 
     def conclude(self, worker: Worker) -> None:
@@ -81,7 +86,9 @@ class Transactions(Workload):
         """Reads a possibly stale range, and then writes on condition that none of its keys has changed."""
         operation, group = worker.begin("transaction"), self._groups.for_write(worker.chance)
         scan = plan_scan(worker.chance, group)
-        seen = worker.call(None, "Range", key=scan.first, range_end=scan.last, serializable=worker.chance.random() < 0.3)
+        seen = worker.call(
+            None, "Range", key=scan.first, range_end=scan.last, serializable=worker.chance.random() < 0.3
+        )
         if not seen:
             return
         worker.driver.stopping.wait(worker.chance.choice((0, 0, 0.05)))  # gives other clients time to conflict
@@ -89,7 +96,10 @@ class Transactions(Workload):
         keys = [key for number in range(KEYS_PER_GROUP) if scan.first <= (key := f"{group}/{number}") < scan.last]
         comparisons = [{"key": key, "target": "MOD", "mod_revision": revisions.get(key, 0)} for key in keys]
         steps = plan_writes(worker.chance, group, operation["op"])
-        operation |= {"snapshot": seen.header.revision, "value": [scan.recorded(seen), *(step.recorded() for step in steps)]}
+        operation |= {
+            "snapshot": seen.header.revision,
+            "value": [scan.recorded(seen), *(step.recorded() for step in steps)],
+        }
         if reply := self._commit(worker, operation, [] if worker.bug == "etcd-unguarded-txn" else comparisons, steps):
             worker.finish(operation, revision=reply.header.revision)
 
@@ -124,7 +134,9 @@ class Transactions(Workload):
 
     def _scan_past(self, worker: Worker) -> None:
         """The history has it as an eventual read, which promises only the state at its index."""
-        operation, scan = worker.begin("read", level="eventual"), plan_scan(worker.chance, self._groups.for_read(worker.chance))
+        operation, scan = worker.begin("read", level="eventual"), plan_scan(
+            worker.chance, self._groups.for_read(worker.chance)
+        )
         revision = max(1, worker.highest_revision - worker.chance.randrange(300))
         operation["as_of"] = revision
         if reply := worker.call(operation, "Range", key=scan.first, range_end=scan.last, revision=revision):

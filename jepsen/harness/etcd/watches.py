@@ -39,12 +39,20 @@ class Watcher(Follower):
         return max(self._listed, self._reached - rewind) + 1
 
     def deliver(self, events: list[Message], through: int) -> None:
-        changes = [[event.kv.mod_revision, event.kv.key.decode(), event.kv.value.decode() if event.type == "PUT" else None]
-                   for event in events]
+        changes = [
+            [event.kv.mod_revision, event.kv.key.decode(), event.kv.value.decode() if event.type == "PUT" else None]
+            for event in events
+        ]
         self._reached = max(self._reached, through)
-        function = "follow" if through == self._reached else "watch"  # The liveness check must not take a rewind for a lag.
-        self.worker.finish(self.worker.begin(function, value=self.position), result=changes, node=self.worker.node.id,
-                           certificate={"index": through})
+        function = (
+            "follow" if through == self._reached else "watch"
+        )  # The liveness check must not take a rewind for a lag.
+        self.worker.finish(
+            self.worker.begin(function, value=self.position),
+            result=changes,
+            node=self.worker.node.id,
+            certificate={"index": through},
+        )
 
 
 class Watches(Workload):
@@ -54,7 +62,9 @@ class Watches(Workload):
         self._mvcc = Clients()
 
     def start(self, new_worker: Callable[[str], Worker]) -> None:
-        self._watchers = [Watcher(new_worker(f"watcher{number}"), lifetime) for number, lifetime in enumerate(LIFETIMES)]
+        self._watchers = [
+            Watcher(new_worker(f"watcher{number}"), lifetime) for number, lifetime in enumerate(LIFETIMES)
+        ]
         for watcher in self._watchers:
             watcher.worker.driver.spawn(watcher.run)
         self._mvcc.start(new_worker)

@@ -23,7 +23,9 @@ MOVE_PROBABILITY = 0.1  # of using another node for the next call, while calls s
 
 
 class Worker:
-    def __init__(self, driver: ThreadDriver, cluster: Cluster, tls: ssl.SSLContext | None, reported: Reported, name: str) -> None:
+    def __init__(
+        self, driver: ThreadDriver, cluster: Cluster, tls: ssl.SSLContext | None, reported: Reported, name: str
+    ) -> None:
         self.driver, self.bug, self.reported = driver, driver.plan.control, reported
         self.chance = random.Random(f"{driver.plan.seed}/etcd/{name}")
         self.highest_revision = 0
@@ -49,10 +51,12 @@ class Worker:
 
     def repeat(self, action: Callable[["Worker"], None], mean_pause: float) -> None:
         """Repeats the action in a new thread until the test ends, independently of --rate."""
+
         def run() -> None:
             with contextlib.closing(self):
                 while not self.driver.stopping.wait(self.chance.uniform(0, 2 * mean_pause)):
                     action(self)
+
         self.driver.spawn(run)
 
     def move(self, disconnect: bool = False) -> None:
@@ -65,10 +69,17 @@ class Worker:
             self._connections.popitem()[1].close()
 
     def begin(self, function: str, **fields: Any) -> Json:
-        return {"op": next(self.driver.operation_numbers), "client": self._client, "f": function,
-                "invoked": self.driver.now_us(), **fields}
+        return {
+            "op": next(self.driver.operation_numbers),
+            "client": self._client,
+            "f": function,
+            "invoked": self.driver.now_us(),
+            **fields,
+        }
 
-    def call(self, operation: Json | None, method: str, metadata: dict[str, str] | None = None, **fields: Any) -> Message | None:
+    def call(
+        self, operation: Json | None, method: str, metadata: dict[str, str] | None = None, **fields: Any
+    ) -> Message | None:
         """Returns the reply, or None after recording the operation as failed or unknown."""
         if self.chance.random() < MOVE_PROBABILITY:
             self.move()
@@ -83,8 +94,11 @@ class Worker:
         except GrpcError as error:
             self.status = error.code
             about_data = error.code in (NOT_FOUND, OUT_OF_RANGE)
-            self._failed(operation, error.code in REJECTIONS or error.message == NO_LEADER,
-                         {"code": f"GRPC_{error.code}", "detail": str(error), "class": "final" if about_data else None})
+            self._failed(
+                operation,
+                error.code in REJECTIONS or error.message == NO_LEADER,
+                {"code": f"GRPC_{error.code}", "detail": str(error), "class": "final" if about_data else None},
+            )
             self.move()
             return None
         except OSError as error:
@@ -99,8 +113,9 @@ class Worker:
             self.highest_revision, self._token = reply.header.revision, stream.metadata.get("quorate-token", "")
         return reply
 
-    def call_in_any_form(self, operation: Json, method: str, metadata: dict[str, str] | None = None,
-                         **fields: Any) -> Message | None:
+    def call_in_any_form(
+        self, operation: Json, method: str, metadata: dict[str, str] | None = None, **fields: Any
+    ) -> Message | None:
         """Like call(), but the request may be in either branch of a transaction, or of a nested one."""
         method, request, unwrap = forms.choose(self.chance, method, fields)
         reply = self.call(operation, method, metadata, **request)
@@ -139,7 +154,9 @@ class Worker:
         reply = self.read_range(operation, strong, key=key)
         if reply:
             item = reply.kvs[0] if reply.kvs else None
-            self.finish(operation, result=item.value.decode() if item else None, revision=item.mod_revision if item else 0)
+            self.finish(
+                operation, result=item.value.decode() if item else None, revision=item.mod_revision if item else 0
+            )
         return reply
 
     def write(self, key: str) -> None:
@@ -183,7 +200,7 @@ class Keys:
         return f"{self._prefix}{self._first + chance.randrange(self._at_a_time)}"
 
     def for_read(self, chance: random.Random) -> str:
-        return chance.choice(self.recent() if chance.random() < 0.05 else self.recent()[-self._at_a_time:])
+        return chance.choice(self.recent() if chance.random() < 0.05 else self.recent()[-self._at_a_time :])
 
     def recent(self) -> list[str]:
         return [f"{self._prefix}{number}" for number in range(max(0, self._first - 50), self._first + self._at_a_time)]

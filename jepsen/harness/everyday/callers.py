@@ -46,7 +46,9 @@ class Client:
             with self._recorded("renew"):
                 held = self._port.renew("renew-http" if self._settings["keyed_renewals"] else "")
         with self._recorded("get"):
-            self._journal.record("hold", who=self._caller["port"], what=self._port.held, held=held and self._port.is_held())
+            self._journal.record(
+                "hold", who=self._caller["port"], what=self._port.held, held=held and self._port.is_held()
+            )
 
     def _exchange(self, batch: list[Call]) -> None:
         """A failure closes the connection, so the rest of the batch has no outcome."""
@@ -60,7 +62,13 @@ class Client:
 
     @contextlib.contextmanager
     def _recorded(self, name: str, key: str = "", invoked: int | None = None) -> Iterator[Json]:
-        entry = {"who": self._caller["port"], "call": name, "key": key, "invoked": invoked or self._journal.now(), "error": ""}
+        entry = {
+            "who": self._caller["port"],
+            "call": name,
+            "key": key,
+            "invoked": invoked or self._journal.now(),
+            "error": "",
+        }
         try:
             yield entry
         except FAILURES as error:

@@ -9,7 +9,7 @@ from harness.everyday.scenario import OPERATIONS
 
 Json = dict[str, Any]
 Violations = Iterator[tuple[Json, str]]  # an entry of the journal, and a sentence
-Span = tuple[Json, Json]                 # a node's samples before and after the load
+Span = tuple[Json, Json]  # a node's samples before and after the load
 MAX_COPIES = 1.3  # of the log's payloads, which a follower may receive
 MAX_ENTRIES = 1.5  # in the log for each write, apart from notices and a crowd's deferrals
 
@@ -22,16 +22,26 @@ def check(journal: list[Json], deadline: float) -> list[Json]:
     calls, holds, probes, spans = kinds["call"], kinds["hold"], kinds["probe"], _spans(kinds["node"])
     slowest = max(map(_seconds, calls), default=0)
     notices = sum(_is_write_under(one["prefix"], call) for one in kinds["global"] for call in calls)
-    deferrals = len(kinds["executed"])  # A crowd's writes exceed the first allowance, and arrive before any cost is known.
-    return [outcome.counted_row("served", _failed_calls(calls, deadline), len(calls),
-                                f"calls succeeded, the slowest in {slowest:.1f} of {deadline:g} s"),
-            outcome.counted_row("held", _losses(holds), len(holds), "renewed leases and locks stayed"),
-            outcome.counted_row("leader", _leader_changes(spans), len(spans), "members kept their leader and term"),
-            outcome.counted_row("ready", _failed_probes(probes), len(probes), "probes found the leader ready"),
-            outcome.counted_row("drained", _leaks(kinds["pool"]), len(kinds["pool"]), "members freed their callers' memory"),
-            *([_answered_row(kinds["executed"], calls)] if kinds["executed"] else []),
-            _copies_row(spans),
-            _entries_row(spans, planned=notices + deferrals)]
+    deferrals = len(
+        kinds["executed"]
+    )  # A crowd's writes exceed the first allowance, and arrive before any cost is known.
+    return [
+        outcome.counted_row(
+            "served",
+            _failed_calls(calls, deadline),
+            len(calls),
+            f"calls succeeded, the slowest in {slowest:.1f} of {deadline:g} s",
+        ),
+        outcome.counted_row("held", _losses(holds), len(holds), "renewed leases and locks stayed"),
+        outcome.counted_row("leader", _leader_changes(spans), len(spans), "members kept their leader and term"),
+        outcome.counted_row("ready", _failed_probes(probes), len(probes), "probes found the leader ready"),
+        outcome.counted_row(
+            "drained", _leaks(kinds["pool"]), len(kinds["pool"]), "members freed their callers' memory"
+        ),
+        *([_answered_row(kinds["executed"], calls)] if kinds["executed"] else []),
+        _copies_row(spans),
+        _entries_row(spans, planned=notices + deferrals),
+    ]
 
 
 def _is_write_under(prefix: str, call: Json) -> bool:
@@ -58,7 +68,9 @@ def _failed_calls(calls: list[Json], deadline: float) -> Violations:
 
 
 def _losses(holds: list[Json]) -> Violations:
-    return ((hold, f"a renewed {hold['what']} on the {hold['who']} port was lost") for hold in holds if not hold["held"])
+    return (
+        (hold, f"a renewed {hold['what']} on the {hold['who']} port was lost") for hold in holds if not hold["held"]
+    )
 
 
 def _failed_probes(probes: list[Json]) -> Violations:
@@ -66,33 +78,51 @@ def _failed_probes(probes: list[Json]) -> Violations:
 
 
 def _leaks(samples: list[Json]) -> Violations:
-    return ((sample, f"node {sample['node']} still held {size:,} bytes for {purpose} after the callers had gone")
-            for sample in samples for purpose, size in sample["left"].items())
+    return (
+        (sample, f"node {sample['node']} still held {size:,} bytes for {purpose} after the callers had gone")
+        for sample in samples
+        for purpose, size in sample["left"].items()
+    )
 
 
 def _answered_row(writes: list[Json], calls: list[Json]) -> Json:
     answers = collections.Counter(call["key"] for call in calls if not call["error"] and not call.get("declined"))
-    unequal = ((write, f"{write['key']} was written {write['count']} time(s), and answered {answers[write['key']]} time(s)")
-               for write in writes if write["count"] != answers[write["key"]])
+    unequal = (
+        (write, f"{write['key']} was written {write['count']} time(s), and answered {answers[write['key']]} time(s)")
+        for write in writes
+        if write["count"] != answers[write["key"]]
+    )
     return outcome.counted_row("answered", unequal, len(writes), "writes were executed as often as they were answered")
 
 
 def _leader_changes(spans: list[Span]) -> Violations:
     for before, after in spans:
         if (before["leader"], before["term"]) != (after["leader"], after["term"]):
-            yield after, (f"node {after['node']} went from leader {before['leader']} in term {before['term']} "
-                          f"to leader {after['leader']} in term {after['term']}")
+            yield after, (
+                f"node {after['node']} went from leader {before['leader']} in term {before['term']} "
+                f"to leader {after['leader']} in term {after['term']}"
+            )
 
 
 def _entries_row(spans: list[Span], planned: int) -> Json:
     """The leader counts the writes, because the journal lacks those of `register` and the libraries' keep-alives."""
-    counts = [(after, after["last_index"] - before["last_index"] - planned, after["writes"] - before["writes"])
-              for before, after in spans if before["leader"] == before["node"] and after["writes"] > before["writes"]]
-    excess = ((sample, f"{writes:,.0f} writes took {entries:,} log entries besides planned ones, or {entries / writes:.2f} each")
-              for sample, entries, writes in counts if entries > MAX_ENTRIES * writes)
+    counts = [
+        (after, after["last_index"] - before["last_index"] - planned, after["writes"] - before["writes"])
+        for before, after in spans
+        if before["leader"] == before["node"] and after["writes"] > before["writes"]
+    ]
+    excess = (
+        (
+            sample,
+            f"{writes:,.0f} writes took {entries:,} log entries besides planned ones, or {entries / writes:.2f} each",
+        )
+        for sample, entries, writes in counts
+        if entries > MAX_ENTRIES * writes
+    )
     most = max((entries / writes for _, entries, writes in counts), default=0)
-    return outcome.counted_row("entries", excess, round(sum(writes for _, _, writes in counts)),
-                               f"writes took {most:.2f} log entries each")
+    return outcome.counted_row(
+        "entries", excess, round(sum(writes for _, _, writes in counts)), f"writes took {most:.2f} log entries each"
+    )
 
 
 def _copies_row(spans: list[Span]) -> Json:
@@ -101,9 +131,17 @@ def _copies_row(spans: list[Span]) -> Json:
     if not counted:
         return outcome.row("copies", True, "not checked, because this release does not count the bytes of entries", 0)
     log = max(after["appended"] - before["appended"] for before, after in counted)
-    copies = [(after, (after["received"] - before["received"]) / log)
-              for before, after in counted if log and after["received"] > before["received"]]
-    excess = ((sample, f"node {sample['node']} received {ratio:.2f} times the log's {log:,.0f} bytes")
-              for sample, ratio in copies if ratio > MAX_COPIES)
+    copies = [
+        (after, (after["received"] - before["received"]) / log)
+        for before, after in counted
+        if log and after["received"] > before["received"]
+    ]
+    excess = (
+        (sample, f"node {sample['node']} received {ratio:.2f} times the log's {log:,.0f} bytes")
+        for sample, ratio in copies
+        if ratio > MAX_COPIES
+    )
     most = max((ratio for _, ratio in copies), default=0)
-    return outcome.counted_row("copies", excess, len(copies), f"followers received at most {most:.2f} times {log:,.0f} bytes")
+    return outcome.counted_row(
+        "copies", excess, len(copies), f"followers received at most {most:.2f} times {log:,.0f} bytes"
+    )

@@ -27,7 +27,8 @@ def _request(call: Call) -> tuple[str, dict[str, Any]]:
         "fetch": ("Txn", {"success": [{"request_range": key}, mark]}),
         "count": ("Txn", {"success": [{"request_range": {**prefix, "count_only": True}}, mark]}),
         "swap": ("Put", {**put, "prev_kv": True}),
-        "take": ("DeleteRange", {**key, "prev_kv": True})}
+        "take": ("DeleteRange", {**key, "prev_kv": True}),
+    }
     return requests[call.operation]
 
 
@@ -62,6 +63,10 @@ class EtcdPort:
 
     def _connect(self) -> GrpcClient:
         # The longer timeout lets the node's own error arrive.
-        self._client = self._client or GrpcClient(self._address, timeout=2 * self._deadline, window=MAX_WINDOW,
-                                                  metadata={"grpc-timeout": f"{self._deadline}S"})
+        self._client = self._client or GrpcClient(
+            self._address,
+            timeout=2 * self._deadline,
+            window=MAX_WINDOW,
+            metadata={"grpc-timeout": f"{self._deadline}S"},
+        )
         return self._client

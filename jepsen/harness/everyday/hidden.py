@@ -11,7 +11,7 @@ RANGE_KEYS = (1, 30, 30, 30, 300, 300, 2000)
 
 class Kind(NamedTuple):
     operation: str
-    ranged: bool = False    # It visits a range of small values, and not one large document.
+    ranged: bool = False  # It visits a range of small values, and not one large document.
     consumes: bool = False  # Each call needs stock of its own.
 
 

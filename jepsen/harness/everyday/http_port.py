@@ -12,12 +12,20 @@ from harness.everyday.port import value_of
 from harness.everyday.script import Call
 
 TRANSACTION = "POST /v1/txn"
-ROUTES = {"put": "PUT /v1/keys/{}", "get": "GET /v1/keys/{}", "eventual-get": "GET /v1/keys/{}?read=eventual",
-          "list": "GET /v1/keys?prefix={}", "delete": "DELETE /v1/keys/{}", "clear": "DELETE /v1/keys?prefix={}",
-          "swap": "PUT /v1/keys/{}?return-previous", "take": "DELETE /v1/keys/{}?return-previous",
-          "append": "PATCH /v1/keys/{}?append", "increment": "PATCH /v1/keys/{}?incr=1",
-          "local-get": "GET /v1/keys/{}?read=strong-local",
-          **dict.fromkeys(("transaction", "compare", "fetch", "count"), TRANSACTION)}
+ROUTES = {
+    "put": "PUT /v1/keys/{}",
+    "get": "GET /v1/keys/{}",
+    "eventual-get": "GET /v1/keys/{}?read=eventual",
+    "list": "GET /v1/keys?prefix={}",
+    "delete": "DELETE /v1/keys/{}",
+    "clear": "DELETE /v1/keys?prefix={}",
+    "swap": "PUT /v1/keys/{}?return-previous",
+    "take": "DELETE /v1/keys/{}?return-previous",
+    "append": "PATCH /v1/keys/{}?append",
+    "increment": "PATCH /v1/keys/{}?incr=1",
+    "local-get": "GET /v1/keys/{}?read=strong-local",
+    **dict.fromkeys(("transaction", "compare", "fetch", "count"), TRANSACTION),
+}
 LEASED_KEY = "/v1/keys/held/http"
 ABSENT = ("KEY_NOT_FOUND", "LEASE_NOT_FOUND")
 
@@ -25,12 +33,18 @@ ABSENT = ("KEY_NOT_FOUND", "LEASE_NOT_FOUND")
 def _body(call: Call) -> bytes:
     if ROUTES[call.operation] != TRANSACTION:
         return value_of(call)
-    exists, put = {"key": call.key, "exists": True}, {"operation": "put", "key": call.key, "value": value_of(call).decode()}
+    exists, put = {"key": call.key, "exists": True}, {
+        "operation": "put",
+        "key": call.key,
+        "value": value_of(call).decode(),
+    }
     mark = {**put, "key": f"{call.key}.seen"}
-    bodies = {"transaction": {"if": [exists], "then": [put]},
-              "compare": {"if": [exists], "then": [mark]},
-              "fetch": {"then": [{"operation": "get", "key": call.key}, mark]},
-              "count": {"then": [{"operation": "get", "prefix": call.key, "count_only": True}, mark]}}
+    bodies = {
+        "transaction": {"if": [exists], "then": [put]},
+        "compare": {"if": [exists], "then": [mark]},
+        "fetch": {"then": [{"operation": "get", "key": call.key}, mark]},
+        "count": {"then": [{"operation": "get", "prefix": call.key, "count_only": True}, mark]},
+    }
     return json.dumps(bodies[call.operation]).encode()
 
 
@@ -93,8 +107,11 @@ class HttpPort:
         return self._connection
 
     def _send(self, connection: Pipeline, route: str, body: bytes, idempotency_key: str) -> None:
-        connection.send(f"{route}{'&' if '?' in route else '?'}deadline={self._deadline}s", body,
-                        {"Idempotency-Key": idempotency_key})
+        connection.send(
+            f"{route}{'&' if '?' in route else '?'}deadline={self._deadline}s",
+            body,
+            {"Idempotency-Key": idempotency_key},
+        )
 
     def _call(self, route: str, body: bytes = b"", idempotency_key: str = "") -> bytes | None:
         connection = self._connect()

@@ -34,9 +34,12 @@ def unexplained(metrics: str) -> dict[str, int]:
         return used - GATEWAY_CLIENT_BYTES * min(used // GATEWAY_CLIENT_BYTES, connections + UNCONNECTED_CLIENTS)
 
     http_connections = HTTP_CONNECTION_BYTES * _gauge(metrics, "quorate_http_connections")
-    left = {"native_clients": _use(metrics, "native_clients") - MAX_NATIVE_CONNECTION_BYTES * connections,
-            "http_clients": beyond_clients(_use(metrics, "http_clients")) - http_connections - SCRAPE_BYTES,
-            "etcd_clients": beyond_clients(_use(metrics, "etcd_clients")), "reserve": _use(metrics, "reserve")}
+    left = {
+        "native_clients": _use(metrics, "native_clients") - MAX_NATIVE_CONNECTION_BYTES * connections,
+        "http_clients": beyond_clients(_use(metrics, "http_clients")) - http_connections - SCRAPE_BYTES,
+        "etcd_clients": beyond_clients(_use(metrics, "etcd_clients")),
+        "reserve": _use(metrics, "reserve"),
+    }
     return {purpose: size for purpose, size in left.items() if size > 0}
 
 

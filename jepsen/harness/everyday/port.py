@@ -12,13 +12,13 @@ _TEXT = random.Random(0).randbytes(MAX_VALUE_BYTES // 2).hex().encode()
 
 def value_of(call: Call) -> bytes:
     """Text keeps its size in JSON."""
-    return _TEXT[:call.size]
+    return _TEXT[: call.size]
 
 
 class Port(Protocol):
     """Any failure raises one of callers.FAILURES."""
 
-    held: str       # what acquire() acquires
+    held: str  # what acquire() acquires
     in_order: bool  # whether the node starts a pipelined call only after the previous one
 
     def exchange(self, calls: list[Call]) -> Iterator[None]:

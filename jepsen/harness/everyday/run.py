@@ -28,9 +28,9 @@ from processes import BIN, DIE_WITH_PARENT, spawn
 from wire import Connection
 
 CALLERS_MACHINE = 100  # is no node's, and not the harness's, whose samples must not queue behind the load
-LEADER = 1             # Any member would do, because the seed chooses the links and the callers' nodes.
-PATIENCE = 60          # seconds for the last calls to end, and for the followers to catch up
-PROBE_INTERVAL = 1     # seconds between two probes of the leader's readiness
+LEADER = 1  # Any member would do, because the seed chooses the links and the callers' nodes.
+PATIENCE = 60  # seconds for the last calls to end, and for the followers to catch up
+PROBE_INTERVAL = 1  # seconds between two probes of the leader's readiness
 SEGMENT_SIZE = "4MiB"  # Filling segments of the default size with zeros would take an eighth of the CPU time.
 ENTRY_BYTES = re.compile(r'^quorate_peer_entry_bytes_total\{direction="(\w+)"\} (\S+)', re.MULTILINE)
 WRITES = re.compile(r'^quorate_request_duration_seconds_count\{[^}]*level="commit"[^}]*\} (\S+)', re.MULTILINE)
@@ -52,7 +52,9 @@ def prepare(plan: Plan, cluster: Cluster) -> list[str]:
     for (a, one), (b, other) in itertools.combinations(enumerate(scenario.member_links, 1), 2):
         links[a, b] = scenarios.worst(one, other)
     for (a, b), link in links.items():
-        cluster.network.shape(a, b, Condition("slow", ms=link.round_trip_ms / 2, bytes_per_second=link.bytes_per_second))
+        cluster.network.shape(
+            a, b, Condition("slow", ms=link.round_trip_ms / 2, bytes_per_second=link.bytes_per_second)
+        )
     return [Setting(line) for line in scenario.describe()]
 
 
@@ -91,9 +93,14 @@ class Run:
 
     def start(self) -> None:
         self._sample_nodes()
-        common = {"origin_us": self._recording.origin_us, "start_us": self._recording.now_us(), "seconds": self._plan.seconds,
-                  "deadline": self._scenario.deadline, "ttl": self._scenario.ttl,
-                  "keyed_renewals": self._scenario.keyed_renewals and self._feature_version >= IDEMPOTENCY_VERSION}
+        common = {
+            "origin_us": self._recording.origin_us,
+            "start_us": self._recording.now_us(),
+            "seconds": self._plan.seconds,
+            "deadline": self._scenario.deadline,
+            "ttl": self._scenario.ttl,
+            "keyed_renewals": self._scenario.keyed_renewals and self._feature_version >= IDEMPOTENCY_VERSION,
+        }
         for ports, command in PROGRAMS.items():
             callers = [self._addressed(one) for one in self._callers if one.port in ports]
             self._spawn(ports[0], command, common | {"callers": callers})
@@ -114,23 +121,35 @@ class Run:
         if self._scenario.crowd:
             self._count_executions(self._scenario.crowd)
         return checker.check(read_lines(self._journal.path), self._scenario.deadline) + [
-            outcome.row("clients", "unknown", f"the {log.stem} callers did not finish: {log.read_text(errors='replace')[-2000:]}")
-            for log, process in self._processes.items() if process.returncode != 0]
+            outcome.row(
+                "clients",
+                "unknown",
+                f"the {log.stem} callers did not finish: {log.read_text(errors='replace')[-2000:]}",
+            )
+            for log, process in self._processes.items()
+            if process.returncode != 0
+        ]
 
     def _await_feature_version(self) -> int:
         """A new cluster reaches its release's version once the leader has heard from all members."""
         leader = self._cluster.leader()
         with Connection(leader.address) as connection:
             newest = int(connection.feature_version)
-        wait_until(lambda: leader.says("feature_version") == newest, PATIENCE, f"the feature version is not {newest}", 0.2)
+        wait_until(
+            lambda: leader.says("feature_version") == newest, PATIENCE, f"the feature version is not {newest}", 0.2
+        )
         return newest
 
     def _pin_leader(self) -> None:
         """The leader's place decides which links the load crosses, so a seed must have the same leader on every release."""
         if self._cluster.leader().id != LEADER:
             self._cluster.administer("leader", "move", str(LEADER))
-        wait_until(lambda: all(node.says("leader") == LEADER for node in self._cluster), PATIENCE,
-                   f"node {LEADER} does not lead", 0.2)
+        wait_until(
+            lambda: all(node.says("leader") == LEADER for node in self._cluster),
+            PATIENCE,
+            f"node {LEADER} does not lead",
+            0.2,
+        )
         self._cluster.wait_ready(PATIENCE)
 
     def _store_stock(self) -> None:
@@ -151,27 +170,43 @@ class Run:
     def _addressed(self, caller: script.Caller) -> Json:
         node = self._cluster[caller.node]
         ports = {NATIVE: node.client_port, HTTP: node.http_port, ETCD: node.etcd_port}
-        return vars(caller) | {"host": node.host, "port_number": ports[caller.port],
-                               "root": self._scenario.root if caller.port == ETCD else "",  # which that port adds to each key
-                               "calls": [call.at_version(self._feature_version) for call in caller.calls]}
+        return vars(caller) | {
+            "host": node.host,
+            "port_number": ports[caller.port],
+            "root": self._scenario.root if caller.port == ETCD else "",  # which that port adds to each key
+            "calls": [call.at_version(self._feature_version) for call in caller.calls],
+        }
 
     def _start_crowd(self, crowd: Crowd, common: Json) -> None:
         leader = self._cluster.leader()
         node = next(node for node in self._cluster if (node is leader) == self._scenario.crowd_at_leader)
-        self._spawn("crowd", [*PYTHON, "harness.everyday.crowd.readers"],
-                    common | {"crowd": crowd.at_version(self._feature_version),
-                              "addresses": (node.host, node.client_port, node.http_port, node.etcd_port)})
+        self._spawn(
+            "crowd",
+            [*PYTHON, "harness.everyday.crowd.readers"],
+            common
+            | {
+                "crowd": crowd.at_version(self._feature_version),
+                "addresses": (node.host, node.client_port, node.http_port, node.etcd_port),
+            },
+        )
 
     def _spawn(self, name: str, command: list[str], settings: Json) -> None:
         source, log = self._cluster.directory / f"{name}.json", self._cluster.directory / f"{name}.log"
         source.write_text(json.dumps(settings), encoding="utf-8")
         with open(source, "rb") as stdin, open(self._journal.path, "ab") as stdout, open(log, "wb") as stderr:
-            self._processes[log] = spawn([*DIE_WITH_PARENT, *command], stdin=stdin, stdout=stdout, stderr=stderr,
-                                         env={**os.environ, **simulated.node_variables(CALLERS_MACHINE, {})})
+            self._processes[log] = spawn(
+                [*DIE_WITH_PARENT, *command],
+                stdin=stdin,
+                stdout=stdout,
+                stderr=stderr,
+                env={**os.environ, **simulated.node_variables(CALLERS_MACHINE, {})},
+            )
 
     def _await_followers(self) -> None:
         commit = self._cluster.leader().says("commit") or 0
-        wait_until(lambda: all((node.says("applied") or 0) >= commit for node in self._cluster), PATIENCE, "a node lags", 0.2)
+        wait_until(
+            lambda: all((node.says("applied") or 0) >= commit for node in self._cluster), PATIENCE, "a node lags", 0.2
+        )
 
     def _record(self, kind: str, node: Node, **fields: object) -> None:
         self._journal.emit({"f": kind, "who": "harness", "at": self._recording.now_us(), "node": node.id, **fields})
@@ -180,8 +215,15 @@ class Run:
         for node in self._cluster:
             status, metrics = node.status() or {}, node.http("/metrics")[1]
             counters = {direction: float(value) for direction, value in ENTRY_BYTES.findall(metrics)}
-            self._record("node", node, term=status.get("term"), leader=status.get("leader"),
-                         last_index=status.get("last_index", 0), writes=sum(map(float, WRITES.findall(metrics))), **counters)
+            self._record(
+                "node",
+                node,
+                term=status.get("term"),
+                leader=status.get("leader"),
+                last_index=status.get("last_index", 0),
+                writes=sum(map(float, WRITES.findall(metrics))),
+                **counters,
+            )
 
     def _sample_pools(self) -> None:
         for node in self._cluster:

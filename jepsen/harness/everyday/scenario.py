@@ -15,7 +15,7 @@ GLOBAL_FOLDER = "global/"
 
 
 class Operation(NamedTuple):
-    sends: bool = False    # The request carries a value.
+    sends: bool = False  # The request carries a value.
     returns: bool = False  # The reply carries the stored values.
     writes: bool = True
     max_size: int = MAX_VALUE_BYTES
@@ -53,7 +53,7 @@ SMALL_BURST_BYTES = 1_200_000  # fits a burst of medium values, and keeps the de
 MIN_WINDOW, MAX_WINDOW = 64 << 10, 4 << 20  # of TCP, as on Linux
 DEFAULT_DEADLINE, DEFAULT_LOCK_TTL = 2, 10  # of the client library
 LOCAL_COMMIT_MS = 10  # bounds the simulated fsyncs and latencies of a commit
-SEEDS_PER_CROWD = 4   # Every multiple of this seed has a crowd.
+SEEDS_PER_CROWD = 4  # Every multiple of this seed has a crowd.
 SMALL_DATABASE_BYTES = 32 << 20  # holds the data of a crowd without takes, but not its results
 
 
@@ -77,32 +77,32 @@ def worst(*links: Link) -> Link:
 class Scenario:
     seed: int
     member_links: tuple[Link, ...]  # one for each member. Two members are joined by the worse of theirs
-    client_link: Link               # from the callers' machine to each member
-    history_prefix: str | None      # None if history is off
+    client_link: Link  # from the callers' machine to each member
+    history_prefix: str | None  # None if history is off
     callers: int
-    pipelined_share: float          # of the callers
+    pipelined_share: float  # of the callers
     operations: tuple[str, ...]
-    sizes: tuple[int, int, int]     # small, medium and large
-    large_share: float              # of the calls
-    stream_share: float             # of the capacity, at most
-    stream_rate: int                # calls per second, at most
-    burst_seconds: float            # of the capacity, at most
-    stream_calls: int = 200             # in a round, at most. This bounds the CPU time
-    service_port: str | None = None     # of a busy service, which sends most calls through one node
-    service_depth: int = 0              # its calls in flight
+    sizes: tuple[int, int, int]  # small, medium and large
+    large_share: float  # of the calls
+    stream_share: float  # of the capacity, at most
+    stream_rate: int  # calls per second, at most
+    burst_seconds: float  # of the capacity, at most
+    stream_calls: int = 200  # in a round, at most. This bounds the CPU time
+    service_port: str | None = None  # of a busy service, which sends most calls through one node
+    service_depth: int = 0  # its calls in flight
     hidden_kinds: tuple[str, ...] = ()  # of hidden.KINDS
     document_size: int = 0
-    stream_hidden_share: float = 0      # of the calls, at most
+    stream_hidden_share: float = 0  # of the calls, at most
     burst_hidden_share: float = 0
-    ceiling_share: float = 1 / 3        # of the scheduler's ceiling, which the stream's hidden work stays below
-    global_share: float = 0             # of the calls
+    ceiling_share: float = 1 / 3  # of the scheduler's ceiling, which the stream's hidden work stays below
+    global_share: float = 0  # of the calls
     global_wait_ms: int = 0
-    idempotent_share: float = 0         # of the native and HTTP writes
-    keyed_renewals: bool = False        # Native and HTTP keep-alives repeat one idempotency key.
-    memory: int = 0                     # --memory, or 0 for the default
-    max_database_bytes: int = 0         # 0 for no limit
+    idempotent_share: float = 0  # of the native and HTTP writes
+    keyed_renewals: bool = False  # Native and HTTP keep-alives repeat one idempotency key.
+    memory: int = 0  # --memory, or 0 for the default
+    max_database_bytes: int = 0  # 0 for no limit
     crowd: load.Crowd | None = None
-    crowd_at_leader: bool = False       # A follower forwards only the writes of its gateways.
+    crowd_at_leader: bool = False  # A follower forwards only the writes of its gateways.
 
     @property
     def members(self) -> int:
@@ -161,7 +161,9 @@ class Scenario:
 
         A global write's delay counts thrice too, because the largest range is deleted in up to three steps.
         So does the time in which a crowd reads its replies."""
-        transfer = (self.burst_bytes + self.largest_value) / self.capacity + (self.crowd.transfer_seconds if self.crowd else 0)
+        transfer = (self.burst_bytes + self.largest_value) / self.capacity + (
+            self.crowd.transfer_seconds if self.crowd else 0
+        )
         return DEFAULT_DEADLINE + math.ceil(3 * (transfer + self.write_latency + self.global_delay))
 
     @property
@@ -176,24 +178,34 @@ class Scenario:
     def describe(self) -> list[str]:
         links = self.member_links if len(set(self.member_links)) > 1 else self.member_links[:1]
         history = "off" if self.history_prefix is None else f"on for {self.history_prefix or 'all keys'}"
-        return [f"{self.members} members at {', '.join(map(str, links))}; clients at {self.client_link}; history {history}",
-                f"{self.callers} callers, {self.pipelined_share:.0%} pipelined: {', '.join(self.operations)}; "
-                f"values of {self.sizes[0]}, {self.sizes[1]} and ({self.large_share:.0%}) {self.sizes[2]} bytes",
-                f"a stream of up to {self.stream_rate} calls a second and {self.stream_share:.0%} of the narrowest link; "
-                f"bursts of up to {self.burst_bytes:,} bytes; deadlines of {self.deadline} s; TTLs of {self.ttl} s",
-                *self._describe_options()]
+        return [
+            f"{self.members} members at {', '.join(map(str, links))}; clients at {self.client_link}; history {history}",
+            f"{self.callers} callers, {self.pipelined_share:.0%} pipelined: {', '.join(self.operations)}; "
+            f"values of {self.sizes[0]}, {self.sizes[1]} and ({self.large_share:.0%}) {self.sizes[2]} bytes",
+            f"a stream of up to {self.stream_rate} calls a second and {self.stream_share:.0%} of the narrowest link; "
+            f"bursts of up to {self.burst_bytes:,} bytes; deadlines of {self.deadline} s; TTLs of {self.ttl} s",
+            *self._describe_options(),
+        ]
 
     def _describe_options(self) -> list[str]:
-        parts = ((self.service_port, f"a busy service with {self.service_depth} calls in flight on the {self.service_port} port"),
-                 (self.hidden_kinds, f"hidden work ({', '.join(self.hidden_kinds)}) in up to {self.stream_hidden_share:.0%} "
-                                     f"of the stream and {self.burst_hidden_share:.0%} of a burst, "
-                                     f"with documents of {self.document_size} bytes"),
-                 (self.global_share, f"{self.global_share:.0%} global keys with a wait of {self.global_wait_ms} ms"),
-                 (self.idempotent_share, f"idempotency keys on {self.idempotent_share:.0%} of the writes"),
-                 (self.keyed_renewals, "idempotency keys on keep-alives"),
-                 (self.memory, f"--memory {self.memory >> 20}MiB"),
-                 (self.max_database_bytes, f"--max-database-bytes {self.max_database_bytes >> 20}MiB"),
-                 (self.crowd, f"at {'the leader' if self.crowd_at_leader else 'a follower'}, {self.crowd}"))
+        parts = (
+            (
+                self.service_port,
+                f"a busy service with {self.service_depth} calls in flight on the {self.service_port} port",
+            ),
+            (
+                self.hidden_kinds,
+                f"hidden work ({', '.join(self.hidden_kinds)}) in up to {self.stream_hidden_share:.0%} "
+                f"of the stream and {self.burst_hidden_share:.0%} of a burst, "
+                f"with documents of {self.document_size} bytes",
+            ),
+            (self.global_share, f"{self.global_share:.0%} global keys with a wait of {self.global_wait_ms} ms"),
+            (self.idempotent_share, f"idempotency keys on {self.idempotent_share:.0%} of the writes"),
+            (self.keyed_renewals, "idempotency keys on keep-alives"),
+            (self.memory, f"--memory {self.memory >> 20}MiB"),
+            (self.max_database_bytes, f"--max-database-bytes {self.max_database_bytes >> 20}MiB"),
+            (self.crowd, f"at {'the leader' if self.crowd_at_leader else 'a follower'}, {self.crowd}"),
+        )
         return [text for chosen, text in parts if chosen]
 
 
@@ -207,11 +219,14 @@ def of_seed(seed: int, above_ceiling: bool = False) -> Scenario:
         burst_hidden_share=chance.choice((0, 0.04)),
         global_share=chance.choice((0, 0, 0, 0.02, 0.2)),
         global_wait_ms=chance.choice((250, 250, 1000)),
-        idempotent_share=chance.choice((0, 0, 0.1, 1)))
+        idempotent_share=chance.choice((0, 0, 0.1, 1)),
+    )
     if above_ceiling:
         return _above_ceiling(_with_service(scenario, chance), chance)
     limits = random.Random(f"{seed}/limits")
-    scenario = replace(scenario, keyed_renewals=limits.random() < 0.2, memory=limits.choice((0, 0, load.SMALLEST_MEMORY)))
+    scenario = replace(
+        scenario, keyed_renewals=limits.random() < 0.2, memory=limits.choice((0, 0, load.SMALLEST_MEMORY))
+    )
     if seed % SEEDS_PER_CROWD == 0:
         return _with_crowd(scenario, limits)
     return _with_service(scenario, chance) if chance.random() < 0.5 else scenario
@@ -228,19 +243,39 @@ def _with_crowd(scenario: Scenario, chance: random.Random) -> Scenario:
     crowd, link = load.choose(chance), Link(1000, chance.choice((0, 2)))
     takes = any(reply == load.TAKE for _, reply in crowd.cells)
     at_leader = chance.random() < 0.4 or any(transport == load.NATIVE for transport, _ in crowd.cells)
-    return replace(scenario, crowd=crowd, crowd_at_leader=at_leader, memory=load.SMALLEST_MEMORY,
-                   max_database_bytes=0 if takes else SMALL_DATABASE_BYTES, member_links=(link,) * 3, client_link=link,
-                   history_prefix="", callers=6, stream_rate=20, large_share=0, sizes=(*scenario.sizes[:2], scenario.sizes[1]),
-                   burst_seconds=SMALL_BURST_BYTES / link.bytes_per_second,
-                   hidden_kinds=(), stream_hidden_share=0, burst_hidden_share=0,
-                   # Without users, all callers share the limit on stored results.
-                   idempotent_share=0 if crowd.keyed else scenario.idempotent_share)
+    return replace(
+        scenario,
+        crowd=crowd,
+        crowd_at_leader=at_leader,
+        memory=load.SMALLEST_MEMORY,
+        max_database_bytes=0 if takes else SMALL_DATABASE_BYTES,
+        member_links=(link,) * 3,
+        client_link=link,
+        history_prefix="",
+        callers=6,
+        stream_rate=20,
+        large_share=0,
+        sizes=(*scenario.sizes[:2], scenario.sizes[1]),
+        burst_seconds=SMALL_BURST_BYTES / link.bytes_per_second,
+        hidden_kinds=(),
+        stream_hidden_share=0,
+        burst_hidden_share=0,
+        # Without users, all callers share the limit on stored results.
+        idempotent_share=0 if crowd.keyed else scenario.idempotent_share,
+    )
 
 
 def _with_service(scenario: Scenario, chance: random.Random) -> Scenario:
     """Many small calls replace the large values, so that one connection or session has many writes in flight."""
-    scenario = replace(scenario, service_port=chance.choice(scenario.ports), callers=6, large_share=0,
-                       stream_rate=chance.choice((500, 1000)), stream_share=1 / 3, sizes=(*scenario.sizes[:2], scenario.sizes[1]))
+    scenario = replace(
+        scenario,
+        service_port=chance.choice(scenario.ports),
+        callers=6,
+        large_share=0,
+        stream_rate=chance.choice((500, 1000)),
+        stream_share=1 / 3,
+        sizes=(*scenario.sizes[:2], scenario.sizes[1]),
+    )
     return _mixed_stream(scenario, chance) if chance.random() < 0.65 else _large_results(scenario, chance)
 
 
@@ -249,27 +284,51 @@ def _mixed_stream(scenario: Scenario, chance: random.Random) -> Scenario:
     kinds = dict.fromkeys((chance.choice(("compare", "compare", "count")), *scenario.hidden_kinds[1:]))
     distance = chance.choice((0, 65, 65))  # Between nearby members, few writes are in flight behind a deferred one.
     links = tuple(link._replace(round_trip_ms=max(link.round_trip_ms, distance)) for link in scenario.member_links)
-    return replace(scenario, member_links=links, stream_calls=800, service_depth=100 if scenario.service_port == HTTP else 256,
-                   operations=tuple(name for name in scenario.operations if OPERATIONS[name].writes),
-                   hidden_kinds=tuple(kinds), burst_hidden_share=0.04, burst_seconds=SMALL_BURST_BYTES / scenario.capacity)
+    return replace(
+        scenario,
+        member_links=links,
+        stream_calls=800,
+        service_depth=100 if scenario.service_port == HTTP else 256,
+        operations=tuple(name for name in scenario.operations if OPERATIONS[name].writes),
+        hidden_kinds=tuple(kinds),
+        burst_hidden_share=0.04,
+        burst_seconds=SMALL_BURST_BYTES / scenario.capacity,
+    )
 
 
 def _large_results(scenario: Scenario, chance: random.Random) -> Scenario:
     """The service's workers all ask for a document at once, and the links carry more results than a session stores."""
-    return replace(scenario, hidden_kinds=(chance.choice(("take", "swap", "fetch", "fetch")),),
-                   service_depth=60 if scenario.service_port == HTTP else 128, stream_calls=200,
-                   burst_hidden_share=1, burst_seconds=3, document_size=max(scenario.document_size, 300_000),
-                   member_links=tuple(link._replace(mbit=max(link.mbit, 30)) for link in scenario.member_links),
-                   client_link=scenario.client_link._replace(mbit=max(scenario.client_link.mbit, 30)))
+    return replace(
+        scenario,
+        hidden_kinds=(chance.choice(("take", "swap", "fetch", "fetch")),),
+        service_depth=60 if scenario.service_port == HTTP else 128,
+        stream_calls=200,
+        burst_hidden_share=1,
+        burst_seconds=3,
+        document_size=max(scenario.document_size, 300_000),
+        member_links=tuple(link._replace(mbit=max(link.mbit, 30)) for link in scenario.member_links),
+        client_link=scenario.client_link._replace(mbit=max(scenario.client_link.mbit, 30)),
+    )
 
 
 def _above_ceiling(scenario: Scenario, chance: random.Random) -> Scenario:
     """A stream at several times the ceiling, which is a low rate only between distant members."""
-    return replace(scenario, member_links=(Link(100, chance.choice((65, 140))),) * 3, client_link=Link(1000, 0),
-                   hidden_kinds=(chance.choice(("compare", "count")),), document_size=max(hidden.DOCUMENT_SIZES),
-                   operations=("put", "increment"), sizes=SMALL_SIZES, service_depth=256, burst_seconds=0,
-                   stream_rate=1000, stream_calls=1500, stream_hidden_share=0.9, ceiling_share=chance.choice((3, 16)),
-                   global_share=0)
+    return replace(
+        scenario,
+        member_links=(Link(100, chance.choice((65, 140))),) * 3,
+        client_link=Link(1000, 0),
+        hidden_kinds=(chance.choice(("compare", "count")),),
+        document_size=max(hidden.DOCUMENT_SIZES),
+        operations=("put", "increment"),
+        sizes=SMALL_SIZES,
+        service_depth=256,
+        burst_seconds=0,
+        stream_rate=1000,
+        stream_calls=1500,
+        stream_hidden_share=0.9,
+        ceiling_share=chance.choice((3, 16)),
+        global_share=0,
+    )
 
 
 def _plain(seed: int) -> Scenario:
@@ -288,4 +347,5 @@ def _plain(seed: int) -> Scenario:
         large_share=chance.choice((0.03, 0.2, 0.9)),
         stream_share=chance.choice((0.1, 1 / 3, 1 / 3)),
         stream_rate=chance.choice((20, 100, 1000)),
-        burst_seconds=chance.choice((1, 2, 3, 3)))
+        burst_seconds=chance.choice((1, 2, 3, 3)),
+    )

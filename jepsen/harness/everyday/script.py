@@ -13,11 +13,11 @@ from harness.everyday.crowd.load import IDEMPOTENCY_VERSION
 from harness.everyday.hidden import KINDS, RANGE_KEYS, Stock
 from harness.everyday.scenario import ETCD, GLOBAL_FOLDER, HTTP, OPERATIONS, Scenario
 
-START = 1            # seconds before the first round, in which the leases and locks are acquired
-ROUND = 10           # seconds. The largest burst drains in half of that, despite the stream
+START = 1  # seconds before the first round, in which the leases and locks are acquired
+ROUND = 10  # seconds. The largest burst drains in half of that, despite the stream
 CALL_OVERHEAD = 300  # bytes on a link besides the values: a key, headers and a certificate
-PIPELINE_DEPTH = 8   # calls that a pipelined caller has in flight
-FOLDER_KEYS = 8      # so few that calls meet on the same keys
+PIPELINE_DEPTH = 8  # calls that a pipelined caller has in flight
+FOLDER_KEYS = 8  # so few that calls meet on the same keys
 MAX_FOLDER_BYTES = 3 << 20  # Its list fits into a burst on the narrowest link.
 # These limits of each round bound a seed's CPU time. The stream keeps its rate, and ends early.
 MAX_STREAM_BYTES, MAX_BURST_CALLS = 4_200_000, 400
@@ -30,24 +30,28 @@ GLOBAL_VERSION = 18  # the feature version of global prefixes
 class Call(NamedTuple):
     due: float  # seconds after the start
     operation: str
-    key: str    # or the prefix of a range
-    size: int   # of the value that it sends
+    key: str  # or the prefix of a range
+    size: int  # of the value that it sends
     idempotency_key: str = ""
-    cost: int = 0    # the most bytes that it puts on one link
+    cost: int = 0  # the most bytes that it puts on one link
     work: float = 0  # the most that is hidden in the stored data, in ceilings
     stock: Stock | None = None  # what it expects at its key
 
     def at_version(self, feature_version: int) -> "Call":
         """The same call without the features that an older release lacks."""
         call = self if feature_version >= IDEMPOTENCY_VERSION else self._replace(idempotency_key="")
-        return call._replace(operation="get") if call.operation == "local-get" and feature_version < GLOBAL_VERSION else call
+        return (
+            call._replace(operation="get")
+            if call.operation == "local-get" and feature_version < GLOBAL_VERSION
+            else call
+        )
 
 
 @dataclass
 class Caller:
     port: str
-    node: int      # to which it connects. The client library finds the others
-    depth: int     # calls in flight
+    node: int  # to which it connects. The client library finds the others
+    depth: int  # calls in flight
     session: bool  # whether its native writes use a session
     calls: list[Call] = field(default_factory=list)
 
@@ -67,15 +71,23 @@ def stock_of(callers: list[Caller]) -> dict[str, Stock]:
 
 
 def _choose_callers(scenario: Scenario, chance: random.Random) -> list[Caller]:
-    callers = [Caller(port, chance.randint(1, scenario.members),
-                      PIPELINE_DEPTH if chance.random() < scenario.pipelined_share else 1, chance.random() < 0.5)
-               for port in itertools.islice(itertools.cycle(scenario.ports), scenario.callers)]
+    callers = [
+        Caller(
+            port,
+            chance.randint(1, scenario.members),
+            PIPELINE_DEPTH if chance.random() < scenario.pipelined_share else 1,
+            chance.random() < 0.5,
+        )
+        for port in itertools.islice(itertools.cycle(scenario.ports), scenario.callers)
+    ]
     if not scenario.service_port:
         return callers
     # An HTTP connection executes one call at a time, so that service has a pool of them.
     node, depth = chance.randint(1, scenario.members), 1 if scenario.service_port == HTTP else scenario.service_depth
-    return callers + [Caller(scenario.service_port, node, depth, chance.random() < 0.5)
-                      for _ in range(scenario.service_depth // depth)]
+    return callers + [
+        Caller(scenario.service_port, node, depth, chance.random() < 0.5)
+        for _ in range(scenario.service_depth // depth)
+    ]
 
 
 class _Budget(NamedTuple):
@@ -83,7 +95,7 @@ class _Budget(NamedTuple):
 
     cost: float
     work: float
-    hidden_share: float      # the chance that it visits the stock
+    hidden_share: float  # the chance that it visits the stock
     large_put: bool = False  # It must be the largest put that fits.
 
 
@@ -118,8 +130,11 @@ class _Writer:
         rested = start  # Each call with hidden work is followed by enough time without any.
         for _ in range(scenario.stream_calls):
             remaining = start + ROUND - due
-            budget = _Budget(min(left, remaining * rate, largest), remaining * work_rate if due >= rested else 0,
-                             scenario.stream_hidden_share)
+            budget = _Budget(
+                min(left, remaining * rate, largest),
+                remaining * work_rate if due >= rested else 0,
+                scenario.stream_hidden_share,
+            )
             call = self._add_call(next(self._turns), due, budget)
             if not call:
                 break
@@ -132,7 +147,9 @@ class _Writer:
         """Every caller gets a call, and then as many as fill its pipeline. Large puts make up for too few bytes."""
         scenario = self._scenario
         left, work = scenario.burst_bytes, MAX_BURST_WORK
-        turns = [*self.callers, *itertools.islice(self._turns, sum(caller.depth for caller in self.callers))][:MAX_BURST_CALLS]
+        turns = [*self.callers, *itertools.islice(self._turns, sum(caller.depth for caller in self.callers))][
+            :MAX_BURST_CALLS
+        ]
         self._chance.shuffle(turns)
         for done, caller in enumerate(turns):
             large_put = scenario.large_share > 0 and left >= (len(turns) - done) * max(scenario.sizes)
@@ -163,7 +180,9 @@ class _Writer:
             return None
         self._consumable -= consumed
         name = next(self._numbers) if kind.consumes else "shared"
-        key = (global_prefix or scenario.root) + (f"ranges/{stock.keys}/{name}/" if kind.ranged else f"documents/{name}")
+        key = (global_prefix or scenario.root) + (
+            f"ranges/{stock.keys}/{name}/" if kind.ranged else f"documents/{name}"
+        )
         return Call(due, kind.operation, key, size=int(operation.sends), cost=cost, work=stock.work, stock=stock)
 
     def _plain_call(self, port: str, due: float, global_prefix: str, budget: _Budget) -> Call | None:
@@ -171,7 +190,7 @@ class _Writer:
         scenario, chance = self._scenario, self._chance
         names = (*scenario.operations, "local-get") if global_prefix else scenario.operations
         name = chance.choice([name for name in names if port in OPERATIONS[name].ports])
-        sizes = scenario.sizes if chance.random() < scenario.large_share else scenario.sizes[:chance.randint(1, 2)]
+        sizes = scenario.sizes if chance.random() < scenario.large_share else scenario.sizes[: chance.randint(1, 2)]
         if budget.large_put:
             name, sizes = "put", scenario.sizes
         operation = OPERATIONS[name]
@@ -180,7 +199,9 @@ class _Writer:
             cost = CALL_OVERHEAD + values * size
             work = Stock(size).work if name in ("delete", "take") else 0  # Other writes send as much as they find.
             if size <= operation.max_size and cost <= budget.cost and work <= budget.work:
-                return Call(due, name, self._key(name, size, port, global_prefix), size * operation.sends, cost=cost, work=work)
+                return Call(
+                    due, name, self._key(name, size, port, global_prefix), size * operation.sends, cost=cost, work=work
+                )
         return None
 
     def _key(self, operation: str, size: int, port: str, global_prefix: str) -> str:

@@ -9,8 +9,8 @@ from harness import outcome
 
 SECOND = 10**6
 LIMIT = 5 * SECOND  # for which an endpoint may be wrong
-MAX_GAP = SECOND    # between two samples of one period
-LISTED = 20         # violations
+MAX_GAP = SECOND  # between two samples of one period
+LISTED = 20  # violations
 
 # The results of a health check.
 READY, UNREADY, SILENT = "ready", "unready", "silent"
@@ -26,8 +26,8 @@ Period = tuple[int, int]
 @dataclass(frozen=True)
 class Sample:
     node: int
-    port: str    # "HTTP" or "etcd"
-    probe: str   # the path of a health endpoint, or WRITE
+    port: str  # "HTTP" or "etcd"
+    probe: str  # the path of a health endpoint, or WRITE
     at: int
     until: int
     result: str
@@ -42,8 +42,12 @@ class Rule:
     sentence: str
 
 
-RULES = (Rule("ready-but-failing", READY, FAILED, "reported ready for {:.1f} s while every write through that port failed"),
-         Rule("serving-but-unready", UNREADY, SERVED, "reported unready for {:.1f} s while the node served writes and reads"))
+RULES = (
+    Rule("ready-but-failing", READY, FAILED, "reported ready for {:.1f} s while every write through that port failed"),
+    Rule(
+        "serving-but-unready", UNREADY, SERVED, "reported unready for {:.1f} s while the node served writes and reads"
+    ),
+)
 
 
 def periods(samples: list[Sample], result: str) -> Iterator[Period]:
@@ -73,7 +77,9 @@ def contradictions(rule: Rule, checks: list[Sample], writes: list[Sample], excus
     long_writes = [(at, until) for at, until in periods(writes, rule.writes) if until - at >= LIMIT]
     for start, end in periods(checks, rule.health):
         for at, until in long_writes:
-            yield from (part for part in without((max(start, at), min(end, until)), excused) if part[1] - part[0] >= LIMIT)
+            yield from (
+                part for part in without((max(start, at), min(end, until)), excused) if part[1] - part[0] >= LIMIT
+            )
 
 
 def violations(samples: Iterable[Sample], stalls: list[Period]) -> Iterator[dict[str, Any]]:
@@ -89,8 +95,10 @@ def violations(samples: Iterable[Sample], stalls: list[Period]) -> Iterator[dict
         for rule in RULES:
             for start, end in contradictions(rule, checks, writes, stalls + declined):
                 details = [one.detail for one in checks + writes if one.detail and start <= one.until and one.at < end]
-                sentence = (f"from {start / SECOND:.1f} s, {probe} on the {port} port of node {node} "
-                            f"{rule.sentence.format((end - start) / SECOND)}{f' ({details[0]})' if details else ''}")
+                sentence = (
+                    f"from {start / SECOND:.1f} s, {probe} on the {port} port of node {node} "
+                    f"{rule.sentence.format((end - start) / SECOND)}{f' ({details[0]})' if details else ''}"
+                )
                 yield {"checker": "health", "cause": rule.cause, "sentence": sentence, "at": end, "ops": []}
 
 
@@ -99,10 +107,16 @@ def check(samples: list[Sample], stalls: list[Period]) -> dict[str, Any]:
     count = collections.Counter(sample.result for sample in samples)
     checked = count[READY] + count[UNREADY]
     if found := sorted(violations(samples, stalls), key=lambda violation: violation["at"]):
-        return {**outcome.row("health", False, found[0]["sentence"], checked), "violations": len(found),
-                "causes": collections.Counter(one["cause"] for one in found), "listed": found[:LISTED]}
-    detail = (f"{count[READY]} ready and {count[UNREADY]} unready answers agreed with {count[SERVED] + count[WRITTEN]} "
-              f"successful, {count[FAILED]} failed and {count[DECLINED]} declined writes")
+        return {
+            **outcome.row("health", False, found[0]["sentence"], checked),
+            "violations": len(found),
+            "causes": collections.Counter(one["cause"] for one in found),
+            "listed": found[:LISTED],
+        }
+    detail = (
+        f"{count[READY]} ready and {count[UNREADY]} unready answers agreed with {count[SERVED] + count[WRITTEN]} "
+        f"successful, {count[FAILED]} failed and {count[DECLINED]} declined writes"
+    )
     if count[QUEUED]:
         detail += f". Another {count[QUEUED]} waited in vain for a full link"
     return dict(outcome.row("health", True, detail, checked))

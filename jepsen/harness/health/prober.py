@@ -22,15 +22,15 @@ from processes import BIN
 KEY = "health-probe"
 # A node that is out of space still serves, so that alarm is left out.
 ENDPOINTS = {"HTTP": ("/readyz",), "etcd": ("/health?exclude=NOSPACE", "/readyz")}
-PAUSE = 0.4         # seconds between two samples of one probe
+PAUSE = 0.4  # seconds between two samples of one probe
 HEALTH_TIMEOUT = 3  # seconds
 # Seconds for a write, and for one that follows a failure. The longer one lets a slow node succeed, and is below the checker's
 # limit so that one lost write is no violation.
 DEADLINE, RETRY_DEADLINE = 1.5, 4.0
-REPLY_TIME = 0.3    # seconds for the HTTP API to report that a deadline has passed
+REPLY_TIME = 0.3  # seconds for the HTTP API to report that a deadline has passed
 DECLINING_CODES = ("FROZEN", "DISK_FULL", "OVERLOADED")
 TOO_MANY_REQUESTS = 429
-MAX_DETAIL = 200    # characters
+MAX_DETAIL = 200  # characters
 
 Result = tuple[str, str]  # and its detail
 
@@ -120,7 +120,9 @@ class Prober:
         with node.poller(HEALTH_TIMEOUT, etcd=port == "etcd") as poller:
             for at in self._turns(node):
                 status, body = poller.http(path)
-                self._record(node, port, path, at, (READY, "") if status == 200 else (UNREADY if status else SILENT, body))
+                self._record(
+                    node, port, path, at, (READY, "") if status == 200 else (UNREADY if status else SILENT, body)
+                )
 
     def _send_writes(self, node: Node, port: str) -> None:
         with node.poller(etcd=port == "etcd") as writer, node.poller(HEALTH_TIMEOUT) as reader:

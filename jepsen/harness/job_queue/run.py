@@ -21,7 +21,9 @@ def prepare(plan: Plan, cluster: Cluster) -> list[str]:
     cluster.certify("--clients", DEVICE)
     if settings.has_long_outage(plan.nemeses, plan.seconds, plan.hold) or plan.hold:
         return []
-    return [f"no outage outlasts a lock's TTL: that needs -n kill-all and --time {settings.SHORTEST_WITH_OUTAGE} or more"]
+    return [
+        f"no outage outlasts a lock's TTL: that needs -n kill-all and --time {settings.SHORTEST_WITH_OUTAGE} or more"
+    ]
 
 
 class Run(Application):
@@ -38,11 +40,20 @@ class Run(Application):
     def settings(self) -> Json:
         plan = self.plan
         change = plan.seconds * random.Random(f"{plan.seed}/password").uniform(0.3, 0.8)
-        return {"endpoints": self.cluster.endpoints().split(","),
-                "certs": str(self.cluster.directory / "certs"), "device": DEVICE, "user": USER, "role": ROLE,
-                "old_password": password(USER, old=True), "new_password": password(USER), "change_ms": round(change * 1000),
-                "capacity": settings.CAPACITY, "lock_ttl_ms": settings.LOCK_TTL * 1000,
-                "timeout_ms": round(plan.timeout * 2000), "patience_ms": self._patience * 1000}
+        return {
+            "endpoints": self.cluster.endpoints().split(","),
+            "certs": str(self.cluster.directory / "certs"),
+            "device": DEVICE,
+            "user": USER,
+            "role": ROLE,
+            "old_password": password(USER, old=True),
+            "new_password": password(USER),
+            "change_ms": round(change * 1000),
+            "capacity": settings.CAPACITY,
+            "lock_ttl_ms": settings.LOCK_TTL * 1000,
+            "timeout_ms": round(plan.timeout * 2000),
+            "patience_ms": self._patience * 1000,
+        }
 
     def check(self, journal: list[Json]) -> list[Json]:
         health = Health(read_lines(self.recording.path), round(self.plan.recovery * SECOND), settle=0)

@@ -4,10 +4,10 @@ import dataclasses
 
 import nemesis
 
-CAPACITY = 5       # pending jobs
+CAPACITY = 5  # pending jobs
 RELEASE_LIMIT = 5  # for a released lock to become free
-DENIAL_LIMIT = 8   # for a background activity to report the password change
-LOCK_TTL = 12      # Two thirds of it exceed RELEASE_LIMIT, so expiry cannot pass for a release.
+DENIAL_LIMIT = 8  # for a background activity to report the password change
+LOCK_TTL = 12  # Two thirds of it exceed RELEASE_LIMIT, so expiry cannot pass for a release.
 
 # The long outage makes the clients give up their sessions. No other fault begins until their locks have been checked.
 OUTAGE_START = 2
@@ -25,7 +25,9 @@ def schedule(nemeses: list[str], seed: int, seconds: float, hold: float) -> list
     if not has_long_outage(nemeses, seconds, hold):
         return list(nemesis.schedule(nemeses, seed, seconds, hold))
     others = map(_postponed, nemesis.schedule(nemeses, seed, seconds - OTHER_FAULTS_START))
-    return sorted([nemesis.Event(OUTAGE_START, OUTAGE_END, "kill-all", f"{seed}/outage"), *others], key=lambda event: event.at)
+    return sorted(
+        [nemesis.Event(OUTAGE_START, OUTAGE_END, "kill-all", f"{seed}/outage"), *others], key=lambda event: event.at
+    )
 
 
 def _postponed(event: nemesis.Event) -> nemesis.Event:

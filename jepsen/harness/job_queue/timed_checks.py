@@ -18,8 +18,10 @@ def releases(released: list[Json], probes: list[Json], health: Health) -> Violat
     for probe in probes:
         holder, at = probe["holder"], probe["invoked"]
         if holder in times and _is_late(health, times[holder], at, RELEASE_LIMIT):
-            yield probe, (f"{holder} still held {probe['lock']} {(at - times.pop(holder)) / SECOND:.1f} s after releasing it, "
-                          f"although the cluster had been healthy for {RELEASE_LIMIT} s")
+            yield probe, (
+                f"{holder} still held {probe['lock']} {(at - times.pop(holder)) / SECOND:.1f} s after releasing it, "
+                f"although the cluster had been healthy for {RELEASE_LIMIT} s"
+            )
 
 
 def count_observed(released: list[Json], probes: list[Json]) -> int:
@@ -30,7 +32,9 @@ def count_observed(released: list[Json], probes: list[Json]) -> int:
 
 def denials(change: Json, reports: list[Json], logins: list[Json], health: Health | None) -> Violations:
     reported = {report["activity"] for report in reports}
-    yield from ((change, f"the {name} never reported the rejected password") for name in ACTIVITIES if name not in reported)
+    yield from (
+        (change, f"the {name} never reported the rejected password") for name in ACTIVITIES if name not in reported
+    )
     for report in reports:
         name, at = report["activity"], report["at"]
         if not report["denied"] and (name in ENDLESS or (health and health.covers(change["started"], at))):

@@ -15,7 +15,7 @@ Rules = dict[str, list[Callable[[Json, Ledger], Problems]]]  # by the kind of en
 
 def check(journal: list[Json], stall: float, health: Health | None) -> list[Json]:
     """Returns rows of results.json. The versions do not cover what a stuck role records after the entry `end`."""
-    entries = journal[:1 + [entry["f"] for entry in journal].index("end")]
+    entries = journal[: 1 + [entry["f"] for entry in journal].index("end")]
     ledger = Ledger({entry["key"]: entry["versions"] for entry in journal if entry["f"] == "versions"}, entries, stall)
     kinds = _by_kind(entries)
     return [_row(name, rules, kinds, ledger) for name, rules in _rules(health).items()]
@@ -23,13 +23,20 @@ def check(journal: list[Json], stall: float, health: Health | None) -> list[Json
 
 def _rules(health: Health | None) -> dict[str, Rules]:
     return {
-        "library-writes": {"write": [writes.outcome, writes.effect], "ordered": [writes.order], "clear": [writes.cleared]},
+        "library-writes": {
+            "write": [writes.outcome, writes.effect],
+            "ordered": [writes.order],
+            "clear": [writes.cleared],
+        },
         "library-tokens": {kind: [reads.tokens] for kind in ("read", "write", "page", "hold")},
         "library-reads": {"read": [reads.freshness, reads.contents]},
         "library-watches": {"page": [watches.changes, watches.age], "watch-error": [watches.failure]},
         "library-mirrors": {"copy": [reads.contents, watches.position, watches.age], "update": [watches.changes]},
-        "library-holds": {"hold": [holds.acquisition, holds.loss, functools.partial(holds.renewal, health)],
-                          "guarded": [holds.guard], "leaders": [holds.observations]},
+        "library-holds": {
+            "hold": [holds.acquisition, holds.loss, functools.partial(holds.renewal, health)],
+            "guarded": [holds.guard],
+            "leaders": [holds.observations],
+        },
         "library-ends": {"end": [_unfinished], "late": [_late_callback]},
     }
 
@@ -47,9 +54,16 @@ def _by_kind(entries: list[Json]) -> dict[str, list[Json]]:
 
 
 def _row(name: str, rules: Rules, kinds: dict[str, list[Json]], ledger: Ledger) -> Json:
-    violations = [(entry, f"{entry['call']} {problem}")
-                  for kind in rules for entry in kinds[kind] for rule in rules[kind] for problem in rule(entry, ledger)]
-    return dict(outcome.counted_row(name, violations, sum(len(kinds[kind]) for kind in rules), "results were as promised"))
+    violations = [
+        (entry, f"{entry['call']} {problem}")
+        for kind in rules
+        for entry in kinds[kind]
+        for rule in rules[kind]
+        for problem in rule(entry, ledger)
+    ]
+    return dict(
+        outcome.counted_row(name, violations, sum(len(kinds[kind]) for kind in rules), "results were as promised")
+    )
 
 
 def _unfinished(end: Json, _: Ledger) -> Problems:

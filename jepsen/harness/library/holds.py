@@ -23,8 +23,10 @@ def acquisition(hold: Json, ledger: Ledger) -> Problems:
 def loss(hold: Json, ledger: Ledger) -> Problems:
     """`held` precedes any release or interference, so only expiry can have ended the hold by then."""
     if ends := ledger.changes([hold["key"]], hold["index"], ledger.committed.before(hold.get("held", 0))):
-        yield (f"still had lost() false at {hold['held'] / 1e6:.3f} s, after {hold['key']} had expired at revision "
-               f"{ends[0].revision}")
+        yield (
+            f"still had lost() false at {hold['held'] / 1e6:.3f} s, after {hold['key']} had expired at revision "
+            f"{ends[0].revision}"
+        )
     if hold["notices"] > 1:
         yield f"called on_lost {hold['notices']} times for {hold['key']}"
     if hold.get("lost_after_release") is False:

@@ -40,9 +40,13 @@ class Ledger:
         """`stall` is the longest time that may pass between an event in the library and its entry."""
         self.stall = stall
         self._keys = sorted(versions)
-        self._changes = {key: [Change(revision, key, value, previous)
-                               for (_, previous), (revision, value) in itertools.pairwise([(0, None), *listed])]
-                         for key, listed in versions.items()}
+        self._changes = {
+            key: [
+                Change(revision, key, value, previous)
+                for (_, previous), (revision, value) in itertools.pairwise([(0, None), *listed])
+            ]
+            for key, listed in versions.items()
+        }
         self.revisions_of: dict[str | None, set[int]] = collections.defaultdict(set)  # by value
         for change in itertools.chain(*self._changes.values()):
             self.revisions_of[change.value].add(change.revision)
@@ -54,7 +58,7 @@ class Ledger:
 
     def keys(self, bounds: list[str]) -> list[str]:
         """The keys of a range that may have existed at any time."""
-        return self._keys[bisect.bisect_left(self._keys, bounds[0]):bisect.bisect_left(self._keys, bounds[1])]
+        return self._keys[bisect.bisect_left(self._keys, bounds[0]) : bisect.bisect_left(self._keys, bounds[1])]
 
     def version(self, key: str, index: int) -> Change:
         """The last change of the key up to the index."""
@@ -66,7 +70,9 @@ class Ledger:
         return [[one.key, one.value, one.revision] for one in versions if one.value is not None]
 
     def changes(self, keys: list[str], after: int, through: float) -> list[Change]:
-        return sorted(change for key in keys for change in self._changes[key][self._count(key, after):self._count(key, through)])
+        return sorted(
+            change for key in keys for change in self._changes[key][self._count(key, after) : self._count(key, through)]
+        )
 
     def _count(self, key: str, index: float) -> int:
         return bisect.bisect_right(self._changes[key], index, key=lambda change: change.revision)

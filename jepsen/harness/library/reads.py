@@ -30,7 +30,9 @@ def freshness(read: Json, ledger: Ledger) -> Problems:
         required["the client's session guarantee"] = _seen_before(read, ledger)
     for name in ("max_age", "client_age"):
         if name in read:
-            required[f"its {name} of {read[name]} us"] = ledger.committed.before(read["began"] - read[name] * CLOCK_RATE)
+            required[f"its {name} of {read[name]} us"] = ledger.committed.before(
+                read["began"] - read[name] * CLOCK_RATE
+            )
     for reason, index in required.items():
         if read["index"] < index:
             yield f"read index {read['index']}, but {reason} requires index {index}"
@@ -43,7 +45,7 @@ def contents(read: Json, ledger: Ledger) -> Problems:
     if read.get("states", 1) > 1 and "as_of" not in read:
         yield from _resumed(read, keys, ledger)
         return
-    expected = _shown(read, ledger.items(keys, read["index"]))[:read.get("limit") or None]
+    expected = _shown(read, ledger.items(keys, read["index"]))[: read.get("limit") or None]
     if wrong := difference(read["items"], [] if read.get("count_only") else expected):
         yield f"returned {wrong} at index {read['index']}"
     elif read.get("count", len(expected)) != len(expected):

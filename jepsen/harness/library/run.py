@@ -23,8 +23,13 @@ class Run(Application):
         super().__init__(plan, cluster, recording, PATIENCE + FINAL_READS)
 
     def settings(self) -> Json:
-        return {"endpoints": self.cluster.endpoints(), "nodes": self.plan.nodes, "timeout_ms": round(self.plan.timeout * 1000),
-                "certs": str(self.cluster.directory / "certs") if self.plan.secure else "", "patience_ms": PATIENCE * 1000}
+        return {
+            "endpoints": self.cluster.endpoints(),
+            "nodes": self.plan.nodes,
+            "timeout_ms": round(self.plan.timeout * 1000),
+            "certs": str(self.cluster.directory / "certs") if self.plan.secure else "",
+            "patience_ms": PATIENCE * 1000,
+        }
 
     def check(self, journal: list[Json]) -> list[Json]:
         if not self.plan.simulate:

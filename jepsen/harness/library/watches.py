@@ -11,8 +11,10 @@ def changes(page: Json, ledger: Ledger) -> Problems:
     revisions = [change[0] for change in page["changes"]]
     if revisions != sorted(revisions):
         yield f"delivered the changes after index {page['from']} out of order"
-    expected = [[one.revision, one.key, one.value, one.previous if page.get("previous") else None]
-                for one in ledger.changes(ledger.keys(page["range"]), page["from"], page["index"])]
+    expected = [
+        [one.revision, one.key, one.value, one.previous if page.get("previous") else None]
+        for one in ledger.changes(ledger.keys(page["range"]), page["from"], page["index"])
+    ]
     if wrong := difference(sorted(page["changes"], key=lambda change: change[:2]), expected):
         yield f"delivered {wrong} between the indexes {page['from']} and {page['index']} (revision, key, value, previous value)"
 
@@ -23,8 +25,10 @@ def age(entry: Json, ledger: Ledger) -> Problems:
         return
     required = ledger.committed.before(entry["began"] - entry["age"] * CLOCK_RATE - ledger.stall)
     if missing := ledger.changes(ledger.keys(entry["range"]), entry["index"], required):
-        yield (f"claimed an age of {entry['age'] // 1000} ms at index {entry['index']}, but lacked the older change of "
-               f"{missing[0].key} at revision {missing[0].revision}")
+        yield (
+            f"claimed an age of {entry['age'] // 1000} ms at index {entry['index']}, but lacked the older change of "
+            f"{missing[0].key} at revision {missing[0].revision}"
+        )
     if "fresh_ms" in entry and entry["age"] > entry["fresh_ms"] * 1000 + ledger.stall:
         yield f"reported no trouble at an age of {entry['age'] // 1000} ms, with a max_age of {entry['fresh_ms']} ms"
 

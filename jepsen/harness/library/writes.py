@@ -53,7 +53,7 @@ def _replay(step: list[Any], state: dict[str, str | None], value: str | None) ->
             return difference([found], [state[key]])
         case ["scan", bounds, limit, keys_only, items]:
             expected = [[key, "" if keys_only else state[key]] for key in _within(bounds, state) if state[key]]
-            return difference([item[:2] for item in items], expected[:limit or None])
+            return difference([item[:2] for item in items], expected[: limit or None])
     return ""
 
 

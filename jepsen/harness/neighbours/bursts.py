@@ -11,8 +11,12 @@ from harness.neighbours.settings import DEVICE, GUEST, LODGER, MIB
 from harness.neighbours.stock import BIG, JOBS, MANY, OWN, Request, SCRATCH, SECOND, Stock
 from harness.neighbours.traffic import BYTES_PER_SECOND, Traffic
 
-GENERATORS: dict[str, Generators] = {"native": native.GENERATORS, "http": gateway.HTTP_GENERATORS,
-                                     "etcd": gateway.etcd_generators("etcd"), "json": gateway.etcd_generators("json")}
+GENERATORS: dict[str, Generators] = {
+    "native": native.GENERATORS,
+    "http": gateway.HTTP_GENERATORS,
+    "etcd": gateway.etcd_generators("etcd"),
+    "json": gateway.etcd_generators("json"),
+}
 ADMINISTRATIVE = native.ADMINISTRATIVE | gateway.ADMINISTRATIVE
 LISTED_IDS = 16  # the most leases of others that one burst uses
 GUESSED_SESSIONS = 1000
@@ -65,7 +69,9 @@ class Burst:
         names = operation_names(self.port, self.stock.access_control)
         for name in self.chance.sample(names, len(names)):
             # 8 is the limit on scan pages. At that depth, the guessed sessions would take hundreds of round trips.
-            self.traffic.in_order(self.port, self._requests(name), depth=GUESSED_SESSIONS if name.endswith("_session") else 8)
+            self.traffic.in_order(
+                self.port, self._requests(name), depth=GUESSED_SESSIONS if name.endswith("_session") else 8
+            )
         return f"each form of {len(names)} operations once"
 
     def _flood(self) -> str:
@@ -74,8 +80,14 @@ class Burst:
         for name in names:
             # Without users, the cluster cannot keep some of its sessions for others.
             limited = name == "open_session" and not self.stock.access_control
-            self.traffic.flood(self.port, self._requests(name), connections, self.stock.scaled(depth),
-                               most=own.SESSIONS // 2 if limited else 1 << 60, share=len(names))
+            self.traffic.flood(
+                self.port,
+                self._requests(name),
+                connections,
+                self.stock.scaled(depth),
+                most=own.SESSIONS // 2 if limited else 1 << 60,
+                share=len(names),
+            )
         return f"{', '.join(names)}, each on {connections} connections"
 
     def _scrapes(self) -> str:
@@ -99,28 +111,41 @@ class Burst:
     def _mixed_costs(self) -> str:
         connections, depth = self.chance.choice(((1, 600), (4, 150)))
         cheap = [native.write("increment", {"key": f"{SCRATCH}counter", "by": 1})] * self.chance.choice((9, 49))
-        requests = [request for key in self.stock.big_keys(own.BIG_KEYS)
-                    for request in (*cheap, native.write("append", {"key": key, "value": b""}))]
+        requests = [
+            request
+            for key in self.stock.big_keys(own.BIG_KEYS)
+            for request in (*cheap, native.write("append", {"key": key, "value": b""}))
+        ]
         self.traffic.flood(self.port, requests, connections, self.stock.scaled(depth))
         return f"an append to a large value after every {len(cheap)} increments, on {connections} connections"
 
     def _native_overruns(self) -> list[list[Request]]:
         """Returns cheap commands, and those on large values, on a long range and on deleted keys."""
-        return [[native.write("put", {"key": f"{SCRATCH}cheap"})],
-                [native.write("cas", {"key": key, "expected_value": b"x"}) for key in self.stock.big_keys(own.BIG_KEYS)],
-                [native.range_write([{"read": {"range": own.bounds(MANY), "count_only": True}}])],
-                [native.range_write([], [{"range": own.bounds(JOBS), "count": 0}]),
-                 native.write("delete_range", {**own.bounds(JOBS), "max_keys": 1})]]
+        return [
+            [native.write("put", {"key": f"{SCRATCH}cheap"})],
+            [native.write("cas", {"key": key, "expected_value": b"x"}) for key in self.stock.big_keys(own.BIG_KEYS)],
+            [native.range_write([{"read": {"range": own.bounds(MANY), "count_only": True}}])],
+            [
+                native.range_write([], [{"range": own.bounds(JOBS), "count": 0}]),
+                native.write("delete_range", {**own.bounds(JOBS), "max_keys": 1}),
+            ],
+        ]
 
     def _etcd_overruns(self) -> list[list[Request]]:
         put = {"key": gateway.etcd_key(f"{SCRATCH}cheap")}
 
         def put_if(**comparison: object) -> Request:
             return etcd(self.port, "Txn", {"compare": [comparison], "success": [{"request_put": put}]})
-        return [[etcd(self.port, "Put", put)],
-                [put_if(key=gateway.etcd_key(key), target="VALUE", value=b"x") for key in self.stock.big_keys(own.BIG_KEYS)],
-                [put_if(**etcd_range(MANY), target="VERSION", result="GREATER", version=0)],
-                [put_if(**etcd_range(JOBS), target="VERSION", version=0), etcd(self.port, "DeleteRange", etcd_range(JOBS))]]
+
+        return [
+            [etcd(self.port, "Put", put)],
+            [
+                put_if(key=gateway.etcd_key(key), target="VALUE", value=b"x")
+                for key in self.stock.big_keys(own.BIG_KEYS)
+            ],
+            [put_if(**etcd_range(MANY), target="VERSION", result="GREATER", version=0)],
+            [put_if(**etcd_range(JOBS), target="VERSION", version=0), etcd(self.port, "DeleteRange", etcd_range(JOBS))],
+        ]
 
     # Cached results.
 
@@ -135,6 +160,7 @@ class Burst:
                 channel.socket.bytes_per_second = BYTES_PER_SECOND
                 while self.traffic.pause(0.05):
                     self._cache_and_report(channel, keys)
+
         for keys in large, small, small, small:
             self.traffic.spawn(work, keys)
         return f"sessions cache {len(large)} large or {len(small)} small results, and report them at once"
@@ -143,9 +169,17 @@ class Burst:
         header, _ = channel.call(native.write("open_session", {"ttl_us": 10 * SECOND}), "WriteResult")
         session = header.mod_index or own.NO_SESSION
         seqs = range(len(keys), 0, -1)  # The oldest write comes last, and so bypasses the limits of a full session.
-        self.traffic.exchange(channel, [
-            native.write("transaction", {"then": [{"get": key}]}, session={"id": session, "seq": seq, "reports_received": True})
-            for seq, key in zip(seqs, keys)])
+        self.traffic.exchange(
+            channel,
+            [
+                native.write(
+                    "transaction",
+                    {"then": [{"get": key}]},
+                    session={"id": session, "seq": seq, "reports_received": True},
+                )
+                for seq, key in zip(seqs, keys)
+            ],
+        )
         self.traffic.exchange(channel, [native.write("keep_session", {"id": session, "received": seqs})])
 
     # Clients that do not read.
@@ -194,13 +228,27 @@ class Burst:
         if self.port == "native":
             return [native.watch(prefix, own.end_of(prefix), after) for prefix in prefixes]
         if self.port == "http":
-            return [http("GET /v1/watch", f"/v1/watch?prefix={prefixes[0]}&from={after}{'&return-previous' * previous}")]
-        return [etcd(self.port, "Watch", *({"create_request": {**etcd_range(prefix), "start_revision": after + 1,
-                                                               "prev_kv": previous}} for prefix in prefixes))]
+            return [
+                http("GET /v1/watch", f"/v1/watch?prefix={prefixes[0]}&from={after}{'&return-previous' * previous}")
+            ]
+        return [
+            etcd(
+                self.port,
+                "Watch",
+                *(
+                    {"create_request": {**etcd_range(prefix), "start_revision": after + 1, "prev_kv": previous}}
+                    for prefix in prefixes
+                ),
+            )
+        ]
 
     def _idle_watches(self) -> str:
-        shapes = {"native": ((1, 40_000), (40, 1000)), "etcd": ((1, 20_000), (20, 1000)), "http": ((1000, 1),),
-                  "json": ((200, 90),)}
+        shapes = {
+            "native": ((1, 40_000), (40, 1000)),
+            "etcd": ((1, 20_000), (20, 1000)),
+            "http": ((1000, 1),),
+            "json": ((200, 90),),
+        }
         connections, each = self.chance.choice(shapes[self.port])
         distinct = min(each, 1000)
         requests = self._watches([own.long_key(OWN, number) for number in range(distinct)], self.stock.index, False)
@@ -212,8 +260,12 @@ class Burst:
     def _lagging_watches(self) -> str:
         keys, size = self.chance.choice(((50_000, 1000), (5000, 10_000)))
         keys = self.stock.scaled(keys)
-        self.traffic.in_order("native", native.fill([f"{JOBS}{number:06}" for number in range(keys)], self.stock.value(size)))
-        header, _ = self.traffic.native().call(native.range_write([{"delete": {"range": own.bounds(JOBS)}}]), "WriteResult")
+        self.traffic.in_order(
+            "native", native.fill([f"{JOBS}{number:06}" for number in range(keys)], self.stock.value(size))
+        )
+        header, _ = self.traffic.native().call(
+            native.range_write([{"delete": {"range": own.bounds(JOBS)}}]), "WriteResult"
+        )
         self._any_node()
         connections, previous = self.chance.choice((16, 48)), self.chance.random() < 0.3
         after = header.mod_index - 1 if header.mod_index else self.stock.index
@@ -228,23 +280,33 @@ class Burst:
         count, automatic = self.stock.scaled(own.USER_LEASES), native.write("grant_lease", {"ttl_us": SECOND})
         _, result = self.traffic.native().call(automatic, "WriteResult")
         first = (result.lease or 1 << 62) + count  # Each of the grants advances the log by one.
-        self.traffic.in_order("native", (native.write("grant_lease", {"id": first + number, "ttl_us": 20 * SECOND})
-                                         for number in range(count)))
+        self.traffic.in_order(
+            "native",
+            (native.write("grant_lease", {"id": first + number, "ttl_us": 20 * SECOND}) for number in range(count)),
+        )
         self.traffic.flood("native", [automatic], 1, 500)
         return f"{count} leases with the next IDs, and then grants without an ID"
 
     def _lease_churn(self) -> str:
         """The second user's lease has many keys that go away. The first user then sends every request that takes its ID."""
         prefix, count = f"{LODGER}/{self.stock.index}/", self.stock.scaled(95_000)
-        _, result = self.traffic.native(LODGER).call(native.write("grant_lease", {"ttl_us": 20 * SECOND}), "WriteResult")
+        _, result = self.traffic.native(LODGER).call(
+            native.write("grant_lease", {"ttl_us": 20 * SECOND}), "WriteResult"
+        )
         lease = result.lease or own.SPARE_LEASE
         keys = [f"{prefix}{number:06}" for number in range(count)]
-        removal, removals = self.chance.choice((
-            ("range deletes", [native.write("delete_range", {**own.bounds(prefix), "max_keys": 1000})] * (count // 1000 + 1)),
-            ("plain puts", (native.write("put", {"key": key}) for key in keys))))
+        removal, removals = self.chance.choice(
+            (
+                (
+                    "range deletes",
+                    [native.write("delete_range", {**own.bounds(prefix), "max_keys": 1000})] * (count // 1000 + 1),
+                ),
+                ("plain puts", (native.write("put", {"key": key}) for key in keys)),
+            )
+        )
         self.traffic.in_order("native", native.fill([*keys, f"{LODGER}/stays/{lease}"], b"", lease), LODGER, depth=2)
         self.traffic.in_order("native", removals, LODGER, depth=2000 if removal == "plain puts" else 2)
-        for request in native.lease_requests(lease)[0 if self.stock.access_control else 2:]:
+        for request in native.lease_requests(lease)[0 if self.stock.access_control else 2 :]:
             self.traffic.flood("native", [request], 1, 100, share=5)
         return f"every lease request for a lease that lost {count} keys through {removal}"
 
@@ -263,7 +325,8 @@ class Burst:
                         requests = native.lease_requests(lease)
                         if lease not in listed or self.chance.random() < 0.5:
                             requests = [request for request in requests if request.name != "grant_lease"]
-                        self.traffic.exchange(channel, requests[self.chance.choice((0, 0, 1)):])
+                        self.traffic.exchange(channel, requests[self.chance.choice((0, 0, 1)) :])
+
         self.traffic.spawn(work)
         return "every lease request for each new lease"
 
@@ -271,10 +334,12 @@ class Burst:
 
     def _old_password(self) -> str:
         """Like an outdated instance of each application, at the same address as the current one."""
+
         def work(user: str) -> None:
             while self.traffic.pause(0.05):
                 with contextlib.suppress(OSError):
                     self._log_in(user, settings.password(user, old=True))
+
         for user in (settings.SHOP, settings.SENSOR, GUEST):
             for _ in range(self.stock.scaled(WRONG_PASSWORDS)):
                 self._log_in(user, settings.password(user, old=True))
@@ -290,4 +355,6 @@ class Burst:
             header = f"Authorization: Basic {base64.b64encode(f'{user}:{password}'.encode()).decode()}\r\n"
             self.traffic.in_order("http", [http("GET /v1/history", "/v1/history", header=header)], DEVICE)
         else:
-            self.traffic.in_order(self.port, [etcd(self.port, "Authenticate", {"name": user, "password": password})], DEVICE)
+            self.traffic.in_order(
+                self.port, [etcd(self.port, "Authenticate", {"name": user, "password": password})], DEVICE
+            )

@@ -38,7 +38,7 @@ class PacedSocket(io.RawIOBase):
 
     def sendall(self, data: bytes) -> None:
         for start in range(0, len(data), CHUNK_BYTES):
-            chunk = memoryview(data)[start:start + CHUNK_BYTES]
+            chunk = memoryview(data)[start : start + CHUNK_BYTES]
             self.raw.sendall(chunk)
             self.sent_bytes += len(chunk)
 
@@ -56,7 +56,7 @@ class PacedSocket(io.RawIOBase):
 
     def readinto(self, buffer: Any) -> int:
         data = self.recv(len(buffer))
-        buffer[:len(data)] = data
+        buffer[: len(data)] = data
         return len(data)
 
     def makefile(self, *_: object) -> io.BufferedReader:
@@ -160,18 +160,21 @@ class GrpcChannel(Channel):
         self._streams = []
         for request in requests:
             stream = self._connection.open({":path": PATHS[request.name], **self._client.metadata}.items())
-            self._connection.send(stream, request.data if complete else request.data[:-1],
-                                  complete and request.name != "Watch", TIMEOUT)
+            self._connection.send(
+                stream, request.data if complete else request.data[:-1], complete and request.name != "Watch", TIMEOUT
+            )
             self._streams.append(stream)
 
     def receive(self, requests: list[Request], count: Count) -> None:
         for request, stream in zip(requests, self._streams):
+
             def is_answered() -> bool:
                 if stream.data and request.name in ENDLESS:
                     return True
                 for other in self._streams:
                     del other.data[1:]
                 return bool(stream.ended)
+
             self._connection.wait(is_answered, TIMEOUT)
             self._connection.cancel(stream)
             count(request.name, stream.headers.get("grpc-status", "0" if stream.data else "reset"))

@@ -43,15 +43,18 @@ class Violation(NamedTuple):
     start: int
     end: int
     sentence: str
-    kind: str        # Only the worst violation of one kind is listed for each burst.
+    kind: str  # Only the worst violation of one kind is listed for each burst.
     size: float = 0
 
 
 def bursts_of(journal: list[Json]) -> list[Json]:
     """Joins the entries of each burst. One that was still running lasts until the end of the journal."""
     end = max((entry["at"] for entry in journal), default=0)
-    bursts: dict[int, Json] = {entry["number"]: {"since": end, "until": end, "detail": "", "sent": {}, "replies": {}, **entry}
-                               for entry in journal if entry["f"] == "burst"}
+    bursts: dict[int, Json] = {
+        entry["number"]: {"since": end, "until": end, "detail": "", "sent": {}, "replies": {}, **entry}
+        for entry in journal
+        if entry["f"] == "burst"
+    }
     for entry in journal:
         if entry["f"] == "burst-detail":
             bursts[entry["number"]].update(since=entry["at"], detail=entry["detail"])
@@ -71,18 +74,34 @@ class Checker:
     def rows(self) -> list[Json]:
         """Returns rows of results.json."""
         calls = [call for call in self._all("call") if self._health.covers(call["invoked"], call["at"])]
-        losses = [violation for who in BYSTANDERS for find in (self._lost_holds, self._lost_writes, self._lost_events)
-                  for violation in find(who)]
+        losses = [
+            violation
+            for who in BYSTANDERS
+            for find in (self._lost_holds, self._lost_writes, self._lost_events)
+            for violation in find(who)
+        ]
         peak = max((entry["bytes"] for entry in self._all("memory", ("harness",))), default=0)
-        rows = [self._row("losses", losses, self._checked_holdings(), "the bystanders lost nothing"),
-                self._row("calls", self._failures(calls), len(calls), "no call failed while the cluster was healthy"),
-                self._row("memory", self._excesses(), len(self._entries["memory", "harness"]),
-                          f"resident memory peaked at {peak // MIB} of {self._limits.memory_bytes // MIB} MiB")]
+        rows = [
+            self._row("losses", losses, self._checked_holdings(), "the bystanders lost nothing"),
+            self._row("calls", self._failures(calls), len(calls), "no call failed while the cluster was healthy"),
+            self._row(
+                "memory",
+                self._excesses(),
+                len(self._entries["memory", "harness"]),
+                f"resident memory peaked at {peak // MIB} of {self._limits.memory_bytes // MIB} MiB",
+            ),
+        ]
         if self._limits.call:
             rows += [self._latency_row(calls), *self._throughput_rows(calls)]
         if work := list(self._cheap_work()):
-            rows.append(self._row("work", [one for one in work if one.size > CHEAP_ROWS], len(work),
-                                  f"cheap requests visited at most {max(one.size for one in work):.0f} rows per log entry"))
+            rows.append(
+                self._row(
+                    "work",
+                    [one for one in work if one.size > CHEAP_ROWS],
+                    len(work),
+                    f"cheap requests visited at most {max(one.size for one in work):.0f} rows per log entry",
+                )
+            )
         return [*rows, self._bursts_row()]
 
     def _all(self, kind: str, sources: Iterable[str] = BYSTANDERS) -> list[Json]:
@@ -109,8 +128,12 @@ class Checker:
             present = set(listing["numbers"])
             for write in self._entries["write", who]:
                 if write["at"] < listing["invoked"] and write["number"] not in present:
-                    yield Violation(write["invoked"], write["at"],
-                                    f"the {who} bystander's acknowledged write {write['number']} was lost", f"{who} write")
+                    yield Violation(
+                        write["invoked"],
+                        write["at"],
+                        f"the {who} bystander's acknowledged write {write['number']} was lost",
+                        f"{who} write",
+                    )
 
     def _lost_events(self, who: str) -> Iterator[Violation]:
         """A fault excuses a gap only if the watch ended, and had to start again."""
@@ -119,24 +142,46 @@ class Checker:
         for write in self._entries["write", who]:
             if write["number"] in seen:
                 continue
-            restart = next((entry["at"] for entry in self._entries["watch", who] if entry["at"] > write["invoked"]), math.inf)
+            restart = next(
+                (entry["at"] for entry in self._entries["watch", who] if entry["at"] > write["invoked"]), math.inf
+            )
             skipped = any(event["number"] > write["number"] and event["at"] < restart for event in events)
             if skipped or restart == math.inf or self._health.covers(write["invoked"], restart):
-                yield Violation(write["invoked"], write["at"],
-                                f"the {who} bystander's watch missed write {write['number']}", f"{who} event")
+                yield Violation(
+                    write["invoked"],
+                    write["at"],
+                    f"the {who} bystander's watch missed write {write['number']}",
+                    f"{who} event",
+                )
 
     @staticmethod
     def _failures(calls: list[Json]) -> list[Violation]:
-        return [Violation(call["invoked"], call["at"],
-                          f"the {call['who']} bystander's {call['call']} failed with {call['error']}", call["who"])
-                for call in calls if call["error"]]
+        return [
+            Violation(
+                call["invoked"],
+                call["at"],
+                f"the {call['who']} bystander's {call['call']} failed with {call['error']}",
+                call["who"],
+            )
+            for call in calls
+            if call["error"]
+        ]
 
     def _latency_row(self, calls: list[Json]) -> Json:
-        waits = [*(call for call in calls if not call["error"]), *(wait for who in BYSTANDERS for wait in self._event_waits(who))]
-        small, large = (max((_wait(one).size for one in waits if ("bytes" in one) == is_large), default=0) / 1000
-                        for is_large in (False, True))
-        return self._row("latency", [_wait(one) for one in waits if _wait(one).size > self._limits.of_call(one)], len(waits),
-                         f"the slowest small call or event took {small:.0f} ms, and the slowest list {large:.0f} ms")
+        waits = [
+            *(call for call in calls if not call["error"]),
+            *(wait for who in BYSTANDERS for wait in self._event_waits(who)),
+        ]
+        small, large = (
+            max((_wait(one).size for one in waits if ("bytes" in one) == is_large), default=0) / 1000
+            for is_large in (False, True)
+        )
+        return self._row(
+            "latency",
+            [_wait(one) for one in waits if _wait(one).size > self._limits.of_call(one)],
+            len(waits),
+            f"the slowest small call or event took {small:.0f} ms, and the slowest list {large:.0f} ms",
+        )
 
     def _event_waits(self, who: str) -> Iterator[Json]:
         writes = {write["number"]: write for write in self._entries["write", who]}
@@ -151,15 +196,23 @@ class Checker:
         first_burst = self._bursts[0]["at"]
         losses = []
         for who in BYSTANDERS:
-            puts = [call for call in calls if call["who"] == who and call["call"] == CONCURRENT_PUTS and not call["error"]]
+            puts = [
+                call for call in calls if call["who"] == who and call["call"] == CONCURRENT_PUTS and not call["error"]
+            ]
             if not (usual := _typical_rate([put for put in puts if put["at"] < first_burst])):
                 return [self._row("throughput", [], 0, "")] if self._health.covers(0, first_burst) else []
             for start, end in periods:
                 rate = sum(put["count"] for put in puts if start < put["at"] <= end) * SECOND / (end - start)
                 sentence = f"the {who} bystander's throughput fell from {usual:.0f} to {rate:.0f} puts a second"
                 losses.append(Violation(start, end, sentence, who, 1 - rate / usual))
-        return [self._row("throughput", [loss for loss in losses if loss.size > MAX_THROUGHPUT_LOSS], len(losses),
-                          f"the bystanders kept at least {1 - max(loss.size for loss in losses):.0%} of their throughput")]
+        return [
+            self._row(
+                "throughput",
+                [loss for loss in losses if loss.size > MAX_THROUGHPUT_LOSS],
+                len(losses),
+                f"the bystanders kept at least {1 - max(loss.size for loss in losses):.0%} of their throughput",
+            )
+        ]
 
     def _burst_periods(self) -> Iterator[tuple[int, int]]:
         stop = min((entry["at"] for entry in self._entries["stop", "harness"]), default=math.inf)
@@ -170,27 +223,43 @@ class Checker:
 
     def _excesses(self) -> list[Violation]:
         """No fault excuses these."""
-        return [Violation(entry["at"], entry["at"], f"node {entry['node']} grew to {entry['bytes'] // MIB} MiB, above its budget "
-                          f"of {self._limits.memory_bytes // MIB} MiB", "memory", entry["bytes"])
-                for entry in self._entries["memory", "harness"] if entry["bytes"] > self._limits.memory_bytes]
+        return [
+            Violation(
+                entry["at"],
+                entry["at"],
+                f"node {entry['node']} grew to {entry['bytes'] // MIB} MiB, above its budget "
+                f"of {self._limits.memory_bytes // MIB} MiB",
+                "memory",
+                entry["bytes"],
+            )
+            for entry in self._entries["memory", "harness"]
+            if entry["bytes"] > self._limits.memory_bytes
+        ]
 
     def _cheap_work(self) -> Iterator[Violation]:
         """Returns the work of each node in each such burst that ran alone. It does not depend on the machine's speed."""
         for burst in self._bursts:
             if burst["name"] not in CHEAP_BURSTS or len(self._bursts_during(burst["since"], burst["until"])) > 1:
                 continue
-            samples = [entry for entry in self._entries["work", "harness"] if burst["since"] < entry["at"] < burst["until"]]
+            samples = [
+                entry for entry in self._entries["work", "harness"] if burst["since"] < entry["at"] < burst["until"]
+            ]
             for node, last in {entry["node"]: entry for entry in samples}.items():
                 first = next(entry for entry in samples if entry["node"] == node)
                 if last["applied"] > first["applied"] and last["rows"] > first["rows"]:
                     rows = (last["rows"] - first["rows"]) / self._entries_between(first, last)
-                    yield Violation(first["at"], last["at"], f"node {node} visited {rows:.0f} rows per log entry", "work", rows)
+                    yield Violation(
+                        first["at"], last["at"], f"node {node} visited {rows:.0f} rows per log entry", "work", rows
+                    )
 
     def _entries_between(self, first: Json, last: Json) -> float:
         """Omits the bystanders' concurrent writes, which would dilute the average. A lagging node has not applied them all."""
         applied = last["applied"] - first["applied"]
-        concurrent = sum(call.get("count", 0) for call in self._all("call")
-                         if not call["error"] and first["at"] < call["invoked"] and call["at"] < last["at"])
+        concurrent = sum(
+            call.get("count", 0)
+            for call in self._all("call")
+            if not call["error"] and first["at"] < call["invoked"] and call["at"] < last["at"]
+        )
         return float(max(applied - concurrent, applied / 10))
 
     def _bursts_during(self, start: int, end: int) -> list[str]:
@@ -204,13 +273,23 @@ class Checker:
 
     def _row(self, name: str, violations: list[Violation], checked: int, success: str) -> Json:
         if not violations:
-            return dict(outcome.row(name, True if checked else "unknown", success if checked else "nothing was checked", checked))
+            return dict(
+                outcome.row(
+                    name, True if checked else "unknown", success if checked else "nothing was checked", checked
+                )
+            )
         worst: dict[tuple[str, str], Violation] = {}
         for violation in sorted(violations, key=lambda violation: -violation.size):
             worst.setdefault((self._cause(violation), violation.kind), violation)
-        listed = [{"checker": name, "sentence": f"{cause}, {violation.sentence}", "at": violation.end, "ops": []}
-                  for (cause, _), violation in sorted(worst.items(), key=lambda item: item[1].end)][:LISTED]
-        return {**outcome.row(name, False, listed[0]["sentence"], checked), "violations": len(violations), "listed": listed}
+        listed = [
+            {"checker": name, "sentence": f"{cause}, {violation.sentence}", "at": violation.end, "ops": []}
+            for (cause, _), violation in sorted(worst.items(), key=lambda item: item[1].end)
+        ][:LISTED]
+        return {
+            **outcome.row(name, False, listed[0]["sentence"], checked),
+            "violations": len(violations),
+            "listed": listed,
+        }
 
     def _bursts_row(self) -> Json:
         """A neighbour that sent nothing proves nothing."""

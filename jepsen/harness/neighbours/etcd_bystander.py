@@ -18,8 +18,8 @@ from harness.neighbours.settings import CONCURRENT_PUTS, DEVICE
 
 WRITE_PAUSE, CHECK_PAUSE, LIST_PAUSE = 0.05, 0.4, 1.0  # seconds
 EMPTY_LEASE_TIME = 0.3  # seconds between a grant and the lease's first key
-START_PAUSE = 0.1       # seconds before each thread, so that the handshakes of all clients do not coincide
-FINAL_PATIENCE = 30     # seconds
+START_PAUSE = 0.1  # seconds before each thread, so that the handshakes of all clients do not coincide
+FINAL_PATIENCE = 30  # seconds
 NOT_FOUND = 5
 FAILURES = (GrpcError, OSError, EOFError)
 
@@ -122,10 +122,15 @@ class Bystander:
 
     def run(self) -> None:
         self._start(self._watch, WRITE_PAUSE, threading.Event())
-        steps = ((self._write, WRITE_PAUSE), (self._hold, CHECK_PAUSE), (self._visit, LIST_PAUSE),
-                 *[(self._read, LIST_PAUSE * len(self._journal.settings["nodes"]) / 2)] * len(self._journal.settings["nodes"]),
-                 (self._write_concurrently, self._journal.settings["writers_pause_ms"] / 1000),
-                 *((LeaseGroup(self._journal, what).renew_if_due, WRITE_PAUSE) for what in self._journal.settings["fleet"]))
+        steps = (
+            (self._write, WRITE_PAUSE),
+            (self._hold, CHECK_PAUSE),
+            (self._visit, LIST_PAUSE),
+            *[(self._read, LIST_PAUSE * len(self._journal.settings["nodes"]) / 2)]
+            * len(self._journal.settings["nodes"]),
+            (self._write_concurrently, self._journal.settings["writers_pause_ms"] / 1000),
+            *((LeaseGroup(self._journal, what).renew_if_due, WRITE_PAUSE) for what in self._journal.settings["fleet"]),
+        )
         threads = [self._start(step, pause, self._stopping) for step, pause in steps]
         sys.stdin.read()
         self._stopping.set()
@@ -139,6 +144,7 @@ class Bystander:
 
     def _start(self, step: Callable[[Caller], None], pause: float, stop: threading.Event) -> threading.Thread:
         """Each thread starts at the next node."""
+
         def repeat(caller: Caller) -> None:
             try:
                 while not stop.is_set():
@@ -148,6 +154,7 @@ class Bystander:
             except Exception:  # pylint: disable=broad-except
                 traceback.print_exc()
                 os._exit(1)
+
         thread = threading.Thread(target=repeat, args=(Caller(self._journal, next(self._first_nodes)),), daemon=True)
         time.sleep(START_PAUSE)
         thread.start()
@@ -170,6 +177,7 @@ class Bystander:
         def put_all(client: GrpcClient) -> None:
             for stream in [client.start("Put", key=key, value="up") for key in keys]:
                 stream.finish()
+
         caller.measure(CONCURRENT_PUTS, put_all, count=len(keys))
 
     def _watch(self, caller: Caller) -> None:
@@ -210,15 +218,20 @@ class Bystander:
     def _read(self, caller: Caller) -> None:
         """There is one such thread for each node."""
         prefix = f"{self._prefix}catalogue/"
-        caller.measure("list", lambda client: client.call("Range", key=prefix, range_end=prefix_end(prefix)),
-                       bytes=self._journal.settings["catalogue_bytes"])
+        caller.measure(
+            "list",
+            lambda client: client.call("Range", key=prefix, range_end=prefix_end(prefix)),
+            bytes=self._journal.settings["catalogue_bytes"],
+        )
 
     def _hold(self, caller: Caller) -> None:
         if not self._lease:
             return self._acquire(caller)
         held = [self._held("lease", caller.call("LeaseKeepAlive", ID=self._lease).TTL > 0)]
         for what, key in self._keys.items():
-            held.append(self._held(what, [record.lease for record in caller.call("Range", key=key).kvs] == [self._lease]))
+            held.append(
+                self._held(what, [record.lease for record in caller.call("Range", key=key).kvs] == [self._lease])
+            )
         if not all(held):
             self._lease = 0
 
@@ -226,8 +239,9 @@ class Bystander:
         lease, key = caller.call("LeaseGrant", TTL=self._ttl).ID, f"{self._prefix}registered".encode()
         self._held("lease", True)
         # The lock has a new name, because the one that was lost may stay taken until its lease expires.
-        lock = caller.call("Put", key=key, value="up", lease=lease) and caller.call("Lock", name=f"{self._prefix}lock{lease}",
-                                                                                    lease=lease)
+        lock = caller.call("Put", key=key, value="up", lease=lease) and caller.call(
+            "Lock", name=f"{self._prefix}lock{lease}", lease=lease
+        )
         if self._held("lease", bool(lock)):
             self._lease, self._keys = lease, {"leased key": key, "lock": lock.key}
             for what in self._keys:

@@ -29,8 +29,9 @@ class Fleet(NamedTuple):
 
     def attachment(self, kind: str) -> Request:
         """Gives each lease a key, which permits the bystander to renew it, and forbids the neighbour to revoke it."""
-        return native_requests.range_write({"put": {"key": f"{self.prefix}fleet/{lease}", "value": b"up", "lease": lease}}
-                                           for lease in self.ids(kind))
+        return native_requests.range_write(
+            {"put": {"key": f"{self.prefix}fleet/{lease}", "value": b"up", "lease": lease}} for lease in self.ids(kind)
+        )
 
     def settings(self) -> dict[str, Any]:
         return {"fleet": {kind: list(self.ids(kind)) for kind in KINDS}, "fleet_ttl_ms": self.ttl * 1000}

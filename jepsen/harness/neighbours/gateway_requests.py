@@ -32,14 +32,22 @@ def _route(name: str, forms: Callable[[Stock], Iterable[tuple[str, bytes | Json]
 def _http_transactions(stock: Stock) -> Iterator[Json]:
     yield {"then": [{"operation": "get", "key": stock.big_key()}]}
     yield {"then": [{"operation": "get", "prefix": MANY, "count_only": True}]}
-    yield {"then": [{"operation": "put", "key": f"{SCRATCH}{number}", "value": "x" * 300}
-                    for number in range(own.RANGE_TRANSACTION_PARTS)]}
+    yield {
+        "then": [
+            {"operation": "put", "key": f"{SCRATCH}{number}", "value": "x" * 300}
+            for number in range(own.RANGE_TRANSACTION_PARTS)
+        ]
+    }
 
 
 HTTP_GENERATORS: Generators = {
     **_route("GET /v1/keys/{key}", lambda stock: [(stock.big_key(), b"")]),
-    **_route("PUT /v1/keys/{key}", lambda stock: [(f"{key}?return-previous", stock.value()) for key in stock.scratch_keys()]),
-    **_route("PATCH /v1/keys/{key}", lambda stock: [(f"{stock.big_key()}?append", b"x"), (f"{stock.big_key()}?ttl=1h", b"")]),
+    **_route(
+        "PUT /v1/keys/{key}", lambda stock: [(f"{key}?return-previous", stock.value()) for key in stock.scratch_keys()]
+    ),
+    **_route(
+        "PATCH /v1/keys/{key}", lambda stock: [(f"{stock.big_key()}?append", b"x"), (f"{stock.big_key()}?ttl=1h", b"")]
+    ),
     **_route("DELETE /v1/keys/{key}", lambda stock: [(f"{key}?return-previous", b"") for key in stock.scratch_keys()]),
     **_route("GET /v1/keys", lambda _: [(f"?prefix={query}", b"") for query in (f"{OWN}&count", MANY, BIG)]),
     **_route("DELETE /v1/keys", lambda _: [(f"?prefix={prefix}", b"") for prefix in (JOBS, SCRATCH)]),
@@ -55,22 +63,55 @@ HTTP_GENERATORS: Generators = {
     **_route("GET /v1/openapi.json", lambda _: [("", b"")]),
 }
 
-POLICY_PATHS = {"AuthEnable": "auth/enable", "AuthDisable": "auth/disable", "UserAdd": "auth/user/add",
-                "UserGet": "auth/user/get", "UserList": "auth/user/list", "UserDelete": "auth/user/delete",
-                "UserChangePassword": "auth/user/changepw", "UserGrantRole": "auth/user/grant",
-                "UserRevokeRole": "auth/user/revoke", "RoleAdd": "auth/role/add", "RoleGet": "auth/role/get",
-                "RoleList": "auth/role/list", "RoleDelete": "auth/role/delete", "RoleGrantPermission": "auth/role/grant",
-                "RoleRevokePermission": "auth/role/revoke"}
-JSON_PATHS = {"Range": "kv/range", "Put": "kv/put", "DeleteRange": "kv/deleterange", "Txn": "kv/txn", "Compact": "kv/compaction",
-              "Watch": "watch", "LeaseGrant": "lease/grant", "LeaseRevoke": "lease/revoke", "LeaseKeepAlive": "lease/keepalive",
-              "LeaseTimeToLive": "lease/timetolive", "LeaseLeases": "lease/leases", "MemberList": "cluster/member/list",
-              "Status": "maintenance/status", "Alarm": "maintenance/alarm", "MoveLeader": "maintenance/transfer-leadership",
-              "Snapshot": "maintenance/snapshot", "Hash": "maintenance/hash", "HashKV": "maintenance/hashkv",
-              "Defragment": "maintenance/defragment", "Authenticate": "auth/authenticate", "Lock": "lock/lock",
-              "Unlock": "lock/unlock", "Campaign": "election/campaign", "Proclaim": "election/proclaim",
-              "Leader": "election/leader", "Observe": "election/observe", "Resign": "election/resign", **POLICY_PATHS}
+POLICY_PATHS = {
+    "AuthEnable": "auth/enable",
+    "AuthDisable": "auth/disable",
+    "UserAdd": "auth/user/add",
+    "UserGet": "auth/user/get",
+    "UserList": "auth/user/list",
+    "UserDelete": "auth/user/delete",
+    "UserChangePassword": "auth/user/changepw",
+    "UserGrantRole": "auth/user/grant",
+    "UserRevokeRole": "auth/user/revoke",
+    "RoleAdd": "auth/role/add",
+    "RoleGet": "auth/role/get",
+    "RoleList": "auth/role/list",
+    "RoleDelete": "auth/role/delete",
+    "RoleGrantPermission": "auth/role/grant",
+    "RoleRevokePermission": "auth/role/revoke",
+}
+JSON_PATHS = {
+    "Range": "kv/range",
+    "Put": "kv/put",
+    "DeleteRange": "kv/deleterange",
+    "Txn": "kv/txn",
+    "Compact": "kv/compaction",
+    "Watch": "watch",
+    "LeaseGrant": "lease/grant",
+    "LeaseRevoke": "lease/revoke",
+    "LeaseKeepAlive": "lease/keepalive",
+    "LeaseTimeToLive": "lease/timetolive",
+    "LeaseLeases": "lease/leases",
+    "MemberList": "cluster/member/list",
+    "Status": "maintenance/status",
+    "Alarm": "maintenance/alarm",
+    "MoveLeader": "maintenance/transfer-leadership",
+    "Snapshot": "maintenance/snapshot",
+    "Hash": "maintenance/hash",
+    "HashKV": "maintenance/hashkv",
+    "Defragment": "maintenance/defragment",
+    "Authenticate": "auth/authenticate",
+    "Lock": "lock/lock",
+    "Unlock": "lock/unlock",
+    "Campaign": "election/campaign",
+    "Proclaim": "election/proclaim",
+    "Leader": "election/leader",
+    "Observe": "election/observe",
+    "Resign": "election/resign",
+    **POLICY_PATHS,
+}
 ADMINISTRATIVE = {*POLICY_PATHS, "Compact", "MoveLeader", "Defragment"}  # as in native_requests.py
-ENDLESS = {"Watch", "Observe", "GET /v1/watch"}           # Their responses are streams that do not end.
+ENDLESS = {"Watch", "Observe", "GET /v1/watch"}  # Their responses are streams that do not end.
 
 
 def etcd(port: str, method: str, *messages: Json) -> Request:
@@ -92,28 +133,47 @@ def etcd_range(prefix: str) -> Json:
 
 def _etcd_transactions(stock: Stock) -> Iterator[Json]:
     parts = stock.scaled(own.TRANSACTION_PARTS)
-    yield {"success": [{"request_range": {**etcd_range(MANY), "count_only": True, "revision": stock.index - number % 8}}
-                       for number in range(parts)]}
+    yield {
+        "success": [
+            {"request_range": {**etcd_range(MANY), "count_only": True, "revision": stock.index - number % 8}}
+            for number in range(parts)
+        ]
+    }
     yield {"success": [{"request_range": {"key": etcd_key(stock.big_key())}} for _ in range(parts)]}
-    yield {"success": [{"request_put": {"key": etcd_key(key), "ignore_value": True}}
-                       for key in stock.big_keys(own.VISITED_VALUES)]}
-    yield {"compare": [{**etcd_range(MANY), "target": "VERSION", "result": "GREATER", "version": 0}],
-           "success": [{"request_put": {"key": etcd_key(f"{SCRATCH}a")}}]}
+    yield {
+        "success": [
+            {"request_put": {"key": etcd_key(key), "ignore_value": True}} for key in stock.big_keys(own.VISITED_VALUES)
+        ]
+    }
+    yield {
+        "compare": [{**etcd_range(MANY), "target": "VERSION", "result": "GREATER", "version": 0}],
+        "success": [{"request_put": {"key": etcd_key(f"{SCRATCH}a")}}],
+    }
 
 
 ELECTION = etcd_key(f"{OWN}election")
 CANDIDATE = {"name": ELECTION, "key": ELECTION + b"/%x" % OWN_LEASE, "rev": 1, "lease": OWN_LEASE}
 ETCD_FORMS: dict[str, Callable[[Stock], Iterable[Json]]] = {
-    "Range": lambda stock: [{**etcd_range(MANY), "sort_target": "MOD", "sort_order": "DESCEND", "limit": 1},
-                            {**etcd_range(OWN), "count_only": True}, {**etcd_range(MANY), "revision": stock.index},
-                            etcd_range(BIG)],
-    "RangeStream": lambda stock: [{**etcd_range(MANY), "revision": stock.index}, {**etcd_range(OWN), "limit": 1},
-                                  etcd_range(BIG)],
-    "Put": lambda stock: [{"key": etcd_key(key), "value": stock.value(), "prev_kv": True} for key in stock.scratch_keys()[:2]],
+    "Range": lambda stock: [
+        {**etcd_range(MANY), "sort_target": "MOD", "sort_order": "DESCEND", "limit": 1},
+        {**etcd_range(OWN), "count_only": True},
+        {**etcd_range(MANY), "revision": stock.index},
+        etcd_range(BIG),
+    ],
+    "RangeStream": lambda stock: [
+        {**etcd_range(MANY), "revision": stock.index},
+        {**etcd_range(OWN), "limit": 1},
+        etcd_range(BIG),
+    ],
+    "Put": lambda stock: [
+        {"key": etcd_key(key), "value": stock.value(), "prev_kv": True} for key in stock.scratch_keys()[:2]
+    ],
     "DeleteRange": lambda _: [{**etcd_range(prefix), "prev_kv": True} for prefix in (JOBS, SCRATCH)],
     "Txn": _etcd_transactions,
     "Compact": lambda stock: [{"revision": stock.index}],
-    "Watch": lambda stock: [{"create_request": {**etcd_range(OWN), "start_revision": stock.index // 2, "prev_kv": True}}],
+    "Watch": lambda stock: [
+        {"create_request": {**etcd_range(OWN), "start_revision": stock.index // 2, "prev_kv": True}}
+    ],
     "LeaseGrant": lambda stock: [{"TTL": 2, "ID": lease} for lease in (0, SPARE_LEASE, *stock.leases)],
     "LeaseRevoke": lambda stock: [{"ID": lease} for lease in (SPARE_LEASE, *stock.leases[1:])],
     "LeaseKeepAlive": lambda stock: [{"ID": lease} for lease in stock.leases],
@@ -148,4 +208,5 @@ ETCD_FORMS: dict[str, Callable[[Stock], Iterable[Json]]] = {
 def etcd_generators(port: str) -> Generators:
     def generator(method: str) -> Callable[[Stock], list[Request]]:
         return lambda stock: [etcd(port, method, message) for message in ETCD_FORMS[method](stock)]
+
     return {method: generator(method) for method in ETCD_FORMS if port == "etcd" or method not in GRPC_ONLY}

@@ -14,8 +14,11 @@ class Health:
     def __init__(self, history: list[Json], recovery_us: int, settle: float = SETTLE) -> None:
         """`history` has the faults and the samples of history.jsonl. A fault counts until `settle` seconds after recovery."""
         samples = sorted((line for line in history if "sample" in line), key=lambda line: line["at"])
-        self._disturbed = [(fault["at"], _recovered(samples, fault["until"], recovery_us) + settle * SECOND)
-                           for fault in history if "fault" in fault and fault["nodes"]]
+        self._disturbed = [
+            (fault["at"], _recovered(samples, fault["until"], recovery_us) + settle * SECOND)
+            for fault in history
+            if "fault" in fault and fault["nodes"]
+        ]
 
     def covers(self, start: float, end: float) -> bool:
         return not any(start <= until and at <= end for at, until in self._disturbed)
@@ -30,7 +33,11 @@ def _recovered(samples: list[Json], healed: int, recovery_us: int) -> int:
         if healed <= sample["at"] <= healed + recovery_us:
             latest[sample["sample"]] = sample
             leaders = {one.get("leader") for one in latest.values()}
-            if (set(latest) == nodes and len(leaders) == 1 and all(leaders)
-                    and all(one.get("applied", 0) >= committed for one in latest.values())):
+            if (
+                set(latest) == nodes
+                and len(leaders) == 1
+                and all(leaders)
+                and all(one.get("applied", 0) >= committed for one in latest.values())
+            ):
                 return int(sample["at"])
     return healed + recovery_us

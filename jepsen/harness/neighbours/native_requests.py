@@ -11,7 +11,20 @@ import proto_schema
 import wire
 from harness.neighbours import stock as own
 from harness.neighbours.settings import GUEST
-from harness.neighbours.stock import BIG, HOUR, JOBS, MANY, OWN, PLAIN, Request, SCRATCH, SECOND, Stock, bounds, long_key
+from harness.neighbours.stock import (
+    BIG,
+    HOUR,
+    JOBS,
+    MANY,
+    OWN,
+    PLAIN,
+    Request,
+    SCRATCH,
+    SECOND,
+    Stock,
+    bounds,
+    long_key,
+)
 
 Json = dict[str, Any]
 SCHEMA = proto_schema.load("client/proto/wire.proto")
@@ -20,14 +33,35 @@ ENCODED_HEADER = SCHEMA.encode("RequestHeader", HEADER)
 STRONG = {"max_age_us": 0}
 SNAPSHOT_READ, ACCESS = 7, 13
 # The frame type and the header message of each operation that is not a write.
-READS = {"get": (wire.GET, "GetRequest"), "multi_get": (wire.MULTI_GET, "MultiGetRequest"), "scan": (wire.SCAN, "ScanRequest"),
-         "watch": (wire.WATCH, "WatchRequest"), "history": (wire.HISTORY, "HistoryRequest"),
-         "leases": (wire.LEASES, "LeaseRequest"), "snapshot_read": (SNAPSHOT_READ, "SnapshotRead"),
-         "members": (wire.MEMBERS, "MembersRequest"), "lead": (wire.LEAD, "LeadRequest"),
-         "status": (wire.STATUS, ""), "observe": (wire.OBSERVE, ""), "snapshot": (wire.SNAPSHOT, ""), "access": (ACCESS, "")}
+READS = {
+    "get": (wire.GET, "GetRequest"),
+    "multi_get": (wire.MULTI_GET, "MultiGetRequest"),
+    "scan": (wire.SCAN, "ScanRequest"),
+    "watch": (wire.WATCH, "WatchRequest"),
+    "history": (wire.HISTORY, "HistoryRequest"),
+    "leases": (wire.LEASES, "LeaseRequest"),
+    "snapshot_read": (SNAPSHOT_READ, "SnapshotRead"),
+    "members": (wire.MEMBERS, "MembersRequest"),
+    "lead": (wire.LEAD, "LeadRequest"),
+    "status": (wire.STATUS, ""),
+    "observe": (wire.OBSERVE, ""),
+    "snapshot": (wire.SNAPSHOT, ""),
+    "access": (ACCESS, ""),
+}
 # These are sent only under access control, which must deny them.
-ADMINISTRATIVE = {"change_access", "revoke_sessions", "verify", "change_history", "compact_history", "observe", "snapshot",
-                  "snapshot_read", "lead", "update_backups", "change_global"}
+ADMINISTRATIVE = {
+    "change_access",
+    "revoke_sessions",
+    "verify",
+    "change_history",
+    "compact_history",
+    "observe",
+    "snapshot",
+    "snapshot_read",
+    "lead",
+    "update_backups",
+    "change_global",
+}
 
 
 def write(name: str, fields: Json, **more: Any) -> Request:
@@ -51,14 +85,18 @@ def fill(keys: list[str], value: bytes, lease: int = 0) -> Iterator[Request]:
     step = max(1, min(1000, wire.MAX_VALUE_BYTES // (len(value) + 100)))
     rest = SCHEMA.encode("RangePut", {"value": value, "lease": lease or None})
     for start in range(0, len(keys), step):
-        yield range_write({"put": wire.encode((1, key.encode())) + rest} for key in keys[start:start + step])
+        yield range_write({"put": wire.encode((1, key.encode())) + rest} for key in keys[start : start + step])
 
 
 def lease_requests(lease: int) -> list[Request]:
     """Every request that takes the ID of a lease."""
-    return [write("revoke_lease", {"id": lease}), write("grant_lease", {"id": lease, "ttl_us": 2 * SECOND}),
-            write("put", {"key": f"{PLAIN}attached/{lease}", "lease": lease}), write("keep_lease", {"id": lease}),
-            read("leases", id=lease, with_keys=True)]
+    return [
+        write("revoke_lease", {"id": lease}),
+        write("grant_lease", {"id": lease, "ttl_us": 2 * SECOND}),
+        write("put", {"key": f"{PLAIN}attached/{lease}", "lease": lease}),
+        write("keep_lease", {"id": lease}),
+        read("leases", id=lease, with_keys=True),
+    ]
 
 
 def _levels(stock: Stock) -> list[Json]:
@@ -100,19 +138,32 @@ def _transaction(stock: Stock) -> Iterator[Request]:
     yield write("transaction", {"compare": [{"key": key, "relation": "NOT_EQUAL", "value": b"x"} for key in keys]})
     yield write("transaction", {"then": [{"get": key} for key in keys]})
     yield write("transaction", {"then": [{"touch": {"key": key, "ttl_us": HOUR}} for key in keys]})
-    yield write("transaction", {"then": [{"put": {"key": long_key(SCRATCH, number), "value": stock.value(4000)}}
-                                         for number in range(own.TRANSACTION_PARTS)]})
+    yield write(
+        "transaction",
+        {
+            "then": [
+                {"put": {"key": long_key(SCRATCH, number), "value": stock.value(4000)}}
+                for number in range(own.TRANSACTION_PARTS)
+            ]
+        },
+    )
     for _ in range(4):  # Each opens a session, which caches the large reply.
-        yield write("transaction", {"then": [{"get": stock.big_key()}]}, opening={"ttl_us": SECOND, "token": stock.value(16)})
+        yield write(
+            "transaction", {"then": [{"get": stock.big_key()}]}, opening={"ttl_us": SECOND, "token": stock.value(16)}
+        )
 
 
 def _range_updates(stock: Stock) -> Iterator[Request]:
     parts = own.RANGE_TRANSACTION_PARTS
     yield range_write([], [{"range": bounds(MANY), "number": 1}])
     yield range_write([], [{"range": bounds(JOBS), "relation": "NOT_EQUAL", "value": b"x", "or_absent": True}] * parts)
-    yield range_write({"put": {"key": f"{SCRATCH}sum/{number}", "update": "INCREMENT", "by": 1}} for number in range(parts))
+    yield range_write(
+        {"put": {"key": f"{SCRATCH}sum/{number}", "update": "INCREMENT", "by": 1}} for number in range(parts)
+    )
     yield range_write([{"put": {"key": stock.big_key(), "update": "APPEND", "value": b"x"}}] * parts)
-    yield range_write({"put": {"key": key, "update": "TOUCH", "ttl_us": HOUR}} for key in stock.big_keys(own.VISITED_VALUES))
+    yield range_write(
+        {"put": {"key": key, "update": "TOUCH", "ttl_us": HOUR}} for key in stock.big_keys(own.VISITED_VALUES)
+    )
     yield range_write([{"put": {"key": long_key(SCRATCH, 2), "value": stock.value(), "keep_expiry": True}}])
 
 
@@ -143,7 +194,9 @@ def _change_access(_: Stock) -> Iterator[Request]:
     change = {"roles": [{"name": GUEST, "administers": True}]}
     yield write("change_access", change)
     # The basis of a role's removal depends on the roles of every user.
-    yield write("change_access", {**change, "after": 0, "basis": 0, "removed_roles": [f"role{number}" for number in range(64)]})
+    yield write(
+        "change_access", {**change, "after": 0, "basis": 0, "removed_roles": [f"role{number}" for number in range(64)]}
+    )
 
 
 def _revoke_lease(stock: Stock) -> Iterator[Request]:
@@ -158,8 +211,15 @@ def _scan(stock: Stock) -> Iterator[Request]:
         for prefix in (BIG, MANY, JOBS):
             yield read("scan", freshness=level, max_items=10_000, single_page=True, **bounds(prefix))
         yield read("scan", freshness=level, count_only=True, single_page=True, **bounds(OWN))
-        yield read("scan", freshness=level, max_items=10_000, single_page=True, separator="0",
-                   prefix_bytes=len(MANY) + 4, **bounds(MANY))
+        yield read(
+            "scan",
+            freshness=level,
+            max_items=10_000,
+            single_page=True,
+            separator="0",
+            prefix_bytes=len(MANY) + 4,
+            **bounds(MANY),
+        )
     yield read("scan", max_items=1, **bounds(MANY))  # leaves a cursor open
 
 
@@ -192,32 +252,45 @@ GENERATORS: dict[str, Callable[[Stock], Iterable[Request]]] = {
     "put": _put,
     "delete": _delete,
     "cas": _cas,
-    "increment": lambda stock: [write("increment", {"key": key, "by": 1}) for key in (stock.big_key(), long_key(PLAIN, 2))],
+    "increment": lambda stock: [
+        write("increment", {"key": key, "by": 1}) for key in (stock.big_key(), long_key(PLAIN, 2))
+    ],
     "append": _append,
     "touch": lambda stock: [write("touch", {"key": key, "ttl_us": 3650 * 24 * HOUR}) for key in stock.big_keys(4)],
     "transaction": _transaction,
-    "delete_range": lambda _: [write("delete_range", {**bounds(prefix), "max_keys": 1000}) for prefix in (JOBS, SCRATCH, PLAIN)],
+    "delete_range": lambda _: [
+        write("delete_range", {**bounds(prefix), "max_keys": 1000}) for prefix in (JOBS, SCRATCH, PLAIN)
+    ],
     "open_session": lambda _: [write("open_session", {"ttl_us": ttl}) for ttl in (SECOND, 10 * SECOND)],
     "keep_session": _keep_session,
     "close_session": lambda stock: [write("close_session", {"id": session}) for session in stock.sessions],
     "change_access": _change_access,
-    "revoke_sessions": lambda _: [write("revoke_sessions", {"all": True}),
-                                  write("revoke_sessions", {"id": range(1, own.SESSIONS + 1)})],
+    "revoke_sessions": lambda _: [
+        write("revoke_sessions", {"all": True}),
+        write("revoke_sessions", {"id": range(1, own.SESSIONS + 1)}),
+    ],
     "verify": lambda _: [write("verify", {})],
     "range_transaction": _range_transaction,
     "change_history": lambda _: [write("change_history", {"disable": True})],
     "compact_history": lambda _: [write("compact_history", {})],
-    "grant_lease": lambda stock: [write("grant_lease", {"id": lease, "ttl_us": SECOND}) for lease in (0, *stock.leases)],
+    "grant_lease": lambda stock: [
+        write("grant_lease", {"id": lease, "ttl_us": SECOND}) for lease in (0, *stock.leases)
+    ],
     "keep_lease": lambda stock: [write("keep_lease", {"id": lease}) for lease in stock.leases],
     "revoke_lease": _revoke_lease,
     "update_backups": lambda _: [write("update_backups", {field: SECOND}) for field in ("current_at_us", "max_age_us")],
     "change_global": lambda _: [write("change_global", {"add": ""})],
     "get": lambda stock: [read("get", stock.big_key(), freshness=level) for level in _levels(stock)],
-    "multi_get": lambda stock: [read("multi_get", freshness=level, keys=keys) for level in _levels(stock)
-                                for keys in (stock.many_keys(1000), stock.big_keys(1000))],
+    "multi_get": lambda stock: [
+        read("multi_get", freshness=level, keys=keys)
+        for level in _levels(stock)
+        for keys in (stock.many_keys(1000), stock.big_keys(1000))
+    ],
     "scan": _scan,
     "watch": _watch,
-    "history": lambda stock: [read("history", key=key, max_versions=10_000) for key in (stock.big_key(), f"{SCRATCH}a")],
+    "history": lambda stock: [
+        read("history", key=key, max_versions=10_000) for key in (stock.big_key(), f"{SCRATCH}a")
+    ],
     "leases": lambda stock: [read("leases", id=lease, with_keys=bool(lease)) for lease in (0, *stock.leases)],
     "status": lambda _: [read("status")],
     "observe": _observe,

@@ -9,8 +9,8 @@ from harness.neighbours.journal import Journal
 from harness.neighbours.stock import Stock
 from harness.neighbours.traffic import Traffic
 
-RETRY_PAUSE = 0.3     # seconds
-START_DELAY = 3.0     # seconds in which the bystanders acquire what they hold, and show their undisturbed throughput
+RETRY_PAUSE = 0.3  # seconds
+START_DELAY = 3.0  # seconds in which the bystanders acquire what they hold, and show their undisturbed throughput
 OVERLAP_CHANCE = 0.2  # that a burst continues during the next one, unless the bursts were selected
 
 
@@ -35,8 +35,12 @@ def main() -> None:
     settings = journal.settings
     running: list[tuple[int, Traffic]] = []
     time.sleep(START_DELAY)
-    for number, name in enumerate(settings["bursts"] if settings["selected"] else itertools.cycle(settings["bursts"]), 1):
-        chance = random.Random(f"{settings['seed']}/{name}")  # A burst makes the same choices when it is selected alone.
+    for number, name in enumerate(
+        settings["bursts"] if settings["selected"] else itertools.cycle(settings["bursts"]), 1
+    ):
+        chance = random.Random(
+            f"{settings['seed']}/{name}"
+        )  # A burst makes the same choices when it is selected alone.
         overlaps = chance.random() < OVERLAP_CHANCE and not settings["selected"] and not running
         traffic = Traffic(settings["nodes"], settings["certs"], random.Random(chance.random()))
         running.append((number, traffic))

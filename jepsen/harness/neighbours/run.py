@@ -26,7 +26,7 @@ Json = dict[str, Any]
 TIMEOUT = 120  # seconds for one step of the set-up, and for the bystanders to finish
 CATALOGUE_KEYS, CATALOGUE_BYTES = 40, 100_000  # of each bystander, which lists them
 SETTLE_SECONDS = 1.5  # for the flushes of the set-up, which would slow down the undisturbed period
-START_SECONDS = 1.0   # for the handshakes of the register workload and the probes, which all connect at once
+START_SECONDS = 1.0  # for the handshakes of the register workload and the probes, which all connect at once
 SET_UP_DEPTH, SET_UP_BYTES = 1000, 6 * MIB  # of the requests that the set-up sends at once
 MEMORY_INTERVAL, WORK_INTERVAL = 0.1, 0.4  # seconds between samples
 WORK_METRICS = r"\nquorate_(write_rows_total|applied_index) (\S+)"
@@ -52,19 +52,32 @@ class Run:
     def __init__(self, plan: Plan, cluster: Cluster, recording: Recording) -> None:
         self._plan, self._options, self._cluster, self._recording = plan, plan.neighbour_options, cluster, recording
         self._certs = str(cluster.directory / "certs") if plan.secure else ""
-        self._nodes = [{"id": node.id, "host": node.host, "native": node.client_port, "http": node.http_port,
-                        "etcd": node.etcd_port, "json": node.etcd_port} for node in cluster]
+        self._nodes = [
+            {
+                "id": node.id,
+                "host": node.host,
+                "native": node.client_port,
+                "http": node.http_port,
+                "etcd": node.etcd_port,
+                "json": node.etcd_port,
+            }
+            for node in cluster
+        ]
         self._scale = min(1.0, plan.rate / settings.FULL_RATE)
         # Half of the seeds give the native bystander keys without history.
         self._prefixes = {SHOP: f"{HISTORY_PREFIX * (plan.seed // 2 % 2)}{SHOP}/", SENSOR: f"{HISTORY_PREFIX}{SENSOR}/"}
-        self._fleets = {user: fleet.Fleet(user, prefix, self._scale, self._options.fleet_ttl)
-                        for user, prefix in self._prefixes.items()}
+        self._fleets = {
+            user: fleet.Fleet(user, prefix, self._scale, self._options.fleet_ttl)
+            for user, prefix in self._prefixes.items()
+        }
         self._journal = Recording(recording.path.with_name("neighbours.jsonl"))
         self._processes: dict[str, subprocess.Popen[bytes]] = {}
         self._stopping = threading.Event()
         self._starter = threading.Timer(START_SECONDS * self._scale, self._start_clients)
-        self._samplers = [threading.Thread(target=sample, name="neighbours", daemon=True)
-                          for sample in (self._sample_memory, self._sample_work)]
+        self._samplers = [
+            threading.Thread(target=sample, name="neighbours", daemon=True)
+            for sample in (self._sample_memory, self._sample_work)
+        ]
 
     def __enter__(self) -> "Run":
         if self._plan.secure:
@@ -91,8 +104,12 @@ class Run:
     def _create_users(self) -> None:
         file = self._cluster.directory / "password"
         for user in (SHOP, SENSOR, GUEST, LODGER):
-            self._cluster.administer("role", "set", user, *(word for prefix in ("", HISTORY_PREFIX)
-                                                            for word in ("--grant", f"read,write,watch:{prefix}{user}/")))
+            self._cluster.administer(
+                "role",
+                "set",
+                user,
+                *(word for prefix in ("", HISTORY_PREFIX) for word in ("--grant", f"read,write,watch:{prefix}{user}/")),
+            )
             for old in (True, False):
                 file.write_text(settings.password(user, old), encoding="ascii")
                 self._cluster.administer("user", "set", user, "--roles", user, "--new-secret-file", str(file))
@@ -107,11 +124,18 @@ class Run:
 
     def _store_data(self) -> None:
         stock = own.Stock(random.Random(self._plan.seed), self._scale, self._plan.secure)
-        neighbours = [native_requests.write("grant_lease", {"id": own.OWN_LEASE, "ttl_us": 1000 * own.HOUR}),
-                      *native_requests.fill(stock.big_keys(own.BIG_KEYS), stock.value(own.BIG_BYTES)),
-                      *native_requests.fill([own.many_key(number) for number in range(stock.scaled(own.MANY_KEYS))], b"1")]
-        catalogues = [request for prefix in self._prefixes.values() for request in native_requests.fill(
-            [f"{prefix}catalogue/{number}" for number in range(CATALOGUE_KEYS)], stock.value(CATALOGUE_BYTES))]
+        neighbours = [
+            native_requests.write("grant_lease", {"id": own.OWN_LEASE, "ttl_us": 1000 * own.HOUR}),
+            *native_requests.fill(stock.big_keys(own.BIG_KEYS), stock.value(own.BIG_BYTES)),
+            *native_requests.fill([own.many_key(number) for number in range(stock.scaled(own.MANY_KEYS))], b"1"),
+        ]
+        catalogues = [
+            request
+            for prefix in self._prefixes.values()
+            for request in native_requests.fill(
+                [f"{prefix}catalogue/{number}" for number in range(CATALOGUE_KEYS)], stock.value(CATALOGUE_BYTES)
+            )
+        ]
         self._write(neighbours, GUEST)
         self._write(catalogues, "operator")
         self._await_followers()
@@ -148,14 +172,19 @@ class Run:
                     return False
                 pending.pop(0)
             return True
+
         try:
-            wait_until(is_stored, TIMEOUT, lambda: f"the workload's data could not be stored: {dict(traffic.replies)}", 0.2)
+            wait_until(
+                is_stored, TIMEOUT, lambda: f"the workload's data could not be stored: {dict(traffic.replies)}", 0.2
+            )
         finally:
             traffic.stop()
 
     def _await_followers(self) -> None:
         applied = self._cluster.leader().says("applied") or 0
-        wait_until(lambda: all((node.says("applied") or 0) >= applied for node in self._cluster), TIMEOUT, "a node lags behind")
+        wait_until(
+            lambda: all((node.says("applied") or 0) >= applied for node in self._cluster), TIMEOUT, "a node lags behind"
+        )
 
     def start(self) -> None:
         for thread in (self._starter, *self._samplers):
@@ -163,30 +192,69 @@ class Run:
 
     def _start_clients(self) -> None:
         timeout = settings.UNTIMED_TIMEOUT if self._options.untimed else 5 * self._plan.timeout
-        common = {"origin_us": self._recording.origin_us, "seed": self._plan.seed, "nodes": self._nodes, "certs": self._certs,
-                  "ttl_ms": self._options.ttl * 1000, "timeout_ms": round(timeout * 1000),
-                  "writers": max(1, round(settings.WRITERS * self._scale)), "writers_pause_ms": settings.WRITERS_PAUSE_MS,
-                  "catalogue_bytes": CATALOGUE_KEYS * CATALOGUE_BYTES}
-        login = {"authority": f"{self._certs}/authority.crt", "certificate": f"{self._certs}/{DEVICE}.crt",
-                 "key": f"{self._certs}/{DEVICE}.key", "user": SHOP, "password": settings.password(SHOP)}
-        self._begin("bystander",
-                    {**common, **(login if self._certs else {}), "prefix": self._prefixes[SHOP],
-                     "endpoints": self._cluster.endpoints().split(","), **self._fleets[SHOP].settings()})
-        self._begin("etcd_bystander",
-                    {**common, "prefix": f"{SENSOR}/", "user": SENSOR, "password": settings.password(SENSOR),
-                     **self._fleets[SENSOR].settings()})
-        self._begin("neighbour",
-                    {**common, "scale": self._scale, "seconds": self._plan.hold or settings.BURST_SECONDS,
-                     "bursts": settings.choose_bursts(self._options.bursts, self._plan.seed, self._plan.secure),
-                     "selected": bool(self._options.bursts)})
+        common = {
+            "origin_us": self._recording.origin_us,
+            "seed": self._plan.seed,
+            "nodes": self._nodes,
+            "certs": self._certs,
+            "ttl_ms": self._options.ttl * 1000,
+            "timeout_ms": round(timeout * 1000),
+            "writers": max(1, round(settings.WRITERS * self._scale)),
+            "writers_pause_ms": settings.WRITERS_PAUSE_MS,
+            "catalogue_bytes": CATALOGUE_KEYS * CATALOGUE_BYTES,
+        }
+        login = {
+            "authority": f"{self._certs}/authority.crt",
+            "certificate": f"{self._certs}/{DEVICE}.crt",
+            "key": f"{self._certs}/{DEVICE}.key",
+            "user": SHOP,
+            "password": settings.password(SHOP),
+        }
+        self._begin(
+            "bystander",
+            {
+                **common,
+                **(login if self._certs else {}),
+                "prefix": self._prefixes[SHOP],
+                "endpoints": self._cluster.endpoints().split(","),
+                **self._fleets[SHOP].settings(),
+            },
+        )
+        self._begin(
+            "etcd_bystander",
+            {
+                **common,
+                "prefix": f"{SENSOR}/",
+                "user": SENSOR,
+                "password": settings.password(SENSOR),
+                **self._fleets[SENSOR].settings(),
+            },
+        )
+        self._begin(
+            "neighbour",
+            {
+                **common,
+                "scale": self._scale,
+                "seconds": self._plan.hold or settings.BURST_SECONDS,
+                "bursts": settings.choose_bursts(self._options.bursts, self._plan.seed, self._plan.secure),
+                "selected": bool(self._options.bursts),
+            },
+        )
 
     def _spawn_clients(self) -> None:
         """They wait for their settings. Loading them takes a second of CPU time, which must not count as the nodes' latency."""
-        commands = {name: [sys.executable, "-B", "-m", f"harness.neighbours.{name}"] for name in ("etcd_bystander", "neighbour")}
+        commands = {
+            name: [sys.executable, "-B", "-m", f"harness.neighbours.{name}"] for name in ("etcd_bystander", "neighbour")
+        }
         for name, command in {**commands, "bystander": [str(BIN / "quorate-bystander")]}.items():
             with open(self._journal.path, "ab") as journal, open(self._log_of(name), "wb") as log:
-                self._processes[name] = spawn([*DIE_WITH_PARENT, *command], stdin=subprocess.PIPE, stdout=journal, stderr=log,
-                                              env={**os.environ, "PYTHONPATH": str(ROOT / "jepsen")})
+                self._processes[name] = spawn(
+                    [*DIE_WITH_PARENT, *command],
+                    stdin=subprocess.PIPE,
+                    stdout=journal,
+                    stderr=log,
+                    env={**os.environ, "PYTHONPATH": str(ROOT / "jepsen")},
+                )
 
     def _begin(self, name: str, its_settings: Json) -> None:
         pipe = self._processes[name].stdin
@@ -210,8 +278,15 @@ class Run:
                 pid = node.process.pid
                 if (peak := _peak_bytes(pid)) > peaks.get(pid, 0):
                     peaks[pid] = peak
-                    self._journal.emit({"f": "memory", "who": "harness", "at": self._recording.now_us(), "node": node.id,
-                                        "bytes": peak})
+                    self._journal.emit(
+                        {
+                            "f": "memory",
+                            "who": "harness",
+                            "at": self._recording.now_us(),
+                            "node": node.id,
+                            "bytes": peak,
+                        }
+                    )
             if is_last:
                 return
 
@@ -226,8 +301,16 @@ class Run:
                     at = self._recording.now_us()
                     values = dict(re.findall(WORK_METRICS, pollers[node.id].http("/metrics")[1]))
                     if len(values) == 2:
-                        self._journal.emit({"f": "work", "who": "harness", "at": at, "node": node.id,
-                                            "rows": float(values["write_rows_total"]), "applied": float(values["applied_index"])})
+                        self._journal.emit(
+                            {
+                                "f": "work",
+                                "who": "harness",
+                                "at": at,
+                                "node": node.id,
+                                "rows": float(values["write_rows_total"]),
+                                "applied": float(values["applied_index"]),
+                            }
+                        )
 
     def _stop_samplers(self) -> None:
         self._stopping.set()
@@ -239,8 +322,12 @@ class Run:
         """A profile adds a retry's round trips to the default timeout. The checker adds only those of each call instead."""
         timeout, profile = self._plan.timeout, self._plan.profile
         call = max(timeout - allowance(profile), min(timeout, 1))
-        return checker.Limits(self._options.ttl * SECOND, None if self._options.untimed else round(call * SECOND),
-                              self._options.memory_mib * MIB, round(profile.longest_ms * 1000) if profile else 0)
+        return checker.Limits(
+            self._options.ttl * SECOND,
+            None if self._options.untimed else round(call * SECOND),
+            self._options.memory_mib * MIB,
+            round(profile.longest_ms * 1000) if profile else 0,
+        )
 
     def conclude(self) -> list[Json]:
         """Once all faults are healed. Returns rows of results.json."""
@@ -256,11 +343,23 @@ class Run:
         journal = read_lines(self._journal.path)
         health = Health(read_lines(self._recording.path), round(self._plan.recovery * SECOND))
         for burst in checker.bursts_of(journal):  # A fault without nodes appears in the report, but excuses nothing.
-            self._recording.emit({"fault": burst["name"], "id": FIRST_BURST_ID + burst["number"], "at": burst["at"],
-                                  "since": burst["since"], "until": burst["until"], "nodes": [], "detail": burst["detail"]})
+            self._recording.emit(
+                {
+                    "fault": burst["name"],
+                    "id": FIRST_BURST_ID + burst["number"],
+                    "at": burst["at"],
+                    "since": burst["since"],
+                    "until": burst["until"],
+                    "nodes": [],
+                    "detail": burst["detail"],
+                }
+            )
         return checker.Checker(journal, health, self._limits()).rows() + [
-            outcome.row("clients", "unknown", f"{name} failed: {self._log_of(name).read_text(errors='replace')[-2000:]}")
-            for name in failed]
+            outcome.row(
+                "clients", "unknown", f"{name} failed: {self._log_of(name).read_text(errors='replace')[-2000:]}"
+            )
+            for name in failed
+        ]
 
 
 def _peak_bytes(pid: int) -> int:

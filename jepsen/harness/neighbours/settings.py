@@ -12,12 +12,12 @@ FULL_RATE = 500  # a lower --rate scales the bursts down
 MIB = 1 << 20
 HISTORY_PREFIX = "etcd/"
 RETENTION = "40s"  # of the history, so that removing the neighbour's versions is part of a longer run
-SHOP, SENSOR = "shop", "sensor"    # the bystanders, on the native port and on the etcd port
+SHOP, SENSOR = "shop", "sensor"  # the bystanders, on the native port and on the etcd port
 GUEST, LODGER = "guest", "lodger"  # the neighbour, and its second user
-DEVICE = "device"                  # a certificate that is no user, for clients with a password
+DEVICE = "device"  # a certificate that is no user, for clients with a password
 
-SETTLE = 2.0          # seconds for which the cluster must have been healthy
-BURST_SECONDS = 5.0   # longer than the bystanders' TTL
+SETTLE = 2.0  # seconds for which the cluster must have been healthy
+BURST_SECONDS = 5.0  # longer than the bystanders' TTL
 UNTIMED_TIMEOUT = 30  # seconds
 
 # Each bystander sends this many puts at once, awaits them and pauses. The load is light, because the nodes share its CPUs.
@@ -25,23 +25,37 @@ WRITERS, WRITERS_PAUSE_MS = 24, 100
 CONCURRENT_PUTS = "concurrent puts"  # the name of that call in the journal
 
 PORTS = ("native", "http", "etcd", "json")  # The last is the JSON API of the etcd port.
-KINDS_PER_PORT = {"operations": "every operation once, in its most expensive forms",
-                  "flood": "three operations, repeated as fast as they are answered",
-                  "slow-readers": "large replies that are read slowly",
-                  "stalled-readers": "large replies that are never read",
-                  "idle-watches": "many watches of keys that do not change",
-                  "lagging-watches": "watches that start before a large delete, and are never read",
-                  "partial-requests": "large requests that are never completed",
-                  "old-password": "logins with each user's previous password (needs --secure)"}
-NATIVE_KINDS = {"predicted-ids": "leases with the IDs that the cluster may choose next, and then grants without an ID",
-                "lease-churn": "every lease request for another user's lease that once had many keys",
-                "listed-ids": "every lease request for each lease that can be listed or guessed"}
+KINDS_PER_PORT = {
+    "operations": "every operation once, in its most expensive forms",
+    "flood": "three operations, repeated as fast as they are answered",
+    "slow-readers": "large replies that are read slowly",
+    "stalled-readers": "large replies that are never read",
+    "idle-watches": "many watches of keys that do not change",
+    "lagging-watches": "watches that start before a large delete, and are never read",
+    "partial-requests": "large requests that are never completed",
+    "old-password": "logins with each user's previous password (needs --secure)",
+}
+NATIVE_KINDS = {
+    "predicted-ids": "leases with the IDs that the cluster may choose next, and then grants without an ID",
+    "lease-churn": "every lease request for another user's lease that once had many keys",
+    "listed-ids": "every lease request for each lease that can be listed or guessed",
+}
 SCRAPE_KINDS = {"scrapes": "many scrapes of /metrics, some of which are never read"}
-OVERRUN_KINDS = {"mixed-costs": "cheap writes whose unspent allowances pay for appends to large values",
-                 "overruns": "short commands that visit large values, long ranges or deleted keys, among cheap ones"}
+OVERRUN_KINDS = {
+    "mixed-costs": "cheap writes whose unspent allowances pay for appends to large values",
+    "overruns": "short commands that visit large values, long ranges or deleted keys, among cheap ones",
+}
 SESSION_KINDS = {"reported-results": "sessions that borrow space for large results, and free it with one keep-alive"}
-BURSTS = (*(f"{port}-{kind}" for kind in KINDS_PER_PORT for port in PORTS), *(f"native-{kind}" for kind in NATIVE_KINDS),
-          "json-scrapes", "http-scrapes", "native-overruns", "etcd-overruns", "native-mixed-costs", "native-reported-results")
+BURSTS = (
+    *(f"{port}-{kind}" for kind in KINDS_PER_PORT for port in PORTS),
+    *(f"native-{kind}" for kind in NATIVE_KINDS),
+    "json-scrapes",
+    "http-scrapes",
+    "native-overruns",
+    "etcd-overruns",
+    "native-mixed-costs",
+    "native-reported-results",
+)
 
 
 @dataclass(frozen=True)

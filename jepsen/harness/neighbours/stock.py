@@ -8,13 +8,13 @@ import wire
 from harness.neighbours.settings import GUEST, HISTORY_PREFIX
 
 OWN = f"{HISTORY_PREFIX}{GUEST}/"  # has history, so all ports can use it
-PLAIN = f"{GUEST}/"                # has none
-GLOBAL = f"{PLAIN}global/"         # a global prefix
+PLAIN = f"{GUEST}/"  # has none
+GLOBAL = f"{PLAIN}global/"  # a global prefix
 # The set-up fills the first two ranges, and no burst deletes their keys.
 BIG, MANY, JOBS, SCRATCH = (f"{OWN}{name}/" for name in ("big", "many", "jobs", "scratch"))
 BIG_KEYS, BIG_BYTES, MANY_KEYS = 100, 1_000_000, 90_000
-OWN_LEASE = 7_000     # granted by the set-up, and never revoked
-SPARE_LEASE = 7_001   # granted and revoked by bursts
+OWN_LEASE = 7_000  # granted by the set-up, and never revoked
+SPARE_LEASE = 7_001  # granted and revoked by bursts
 NO_SESSION = 1 << 60
 
 SECOND, HOUR = 10**6, 3600 * 10**6  # in microseconds
@@ -27,7 +27,7 @@ RECEIVED_RESULTS = 64
 
 
 class Request(NamedTuple):
-    name: str    # of the operation, route or method
+    name: str  # of the operation, route or method
     data: bytes  # a native frame, an HTTP request, or gRPC messages
 
 

@@ -19,10 +19,10 @@ from harness.neighbours.settings import GUEST, MIB
 from harness.neighbours.stock import Request
 
 Json = dict[str, Any]
-BYTES_PER_SECOND = 48 * MIB   # that a flood sends, and that it reads
+BYTES_PER_SECOND = 48 * MIB  # that a flood sends, and that it reads
 REQUESTS_PER_SECOND = {"native": 20_000, "etcd": 2_000, "http": 1_000, "json": 1_000}
 PARKING_THREADS = 8
-STALL_SECONDS = 2         # without progress, after which a burst is as strong as the node lets it become
+STALL_SECONDS = 2  # without progress, after which a burst is as strong as the node lets it become
 PREPARATION_SECONDS = 20  # the longest wait for that
 RETRY_PAUSE = 0.05  # seconds
 
@@ -76,7 +76,9 @@ class Traffic:
         if port == "native":
             return self.native(certificate)
         address, tls = (self.node["host"], self.node[port]), self._context(certificate, port == "etcd")
-        channel = GrpcChannel(address, tls, self._chance.random() < 0.5) if port == "etcd" else HttpChannel(address, tls)
+        channel = (
+            GrpcChannel(address, tls, self._chance.random() < 0.5) if port == "etcd" else HttpChannel(address, tls)
+        )
         self._add(channel)
         return channel
 
@@ -127,8 +129,17 @@ class Traffic:
         if channel:
             self.close(channel)
 
-    def flood(self, port: str, requests: list[Request], connections: int, depth: int, *, most: int = 1 << 60,
-              read_rate: float = 0, share: int = 1) -> None:
+    def flood(
+        self,
+        port: str,
+        requests: list[Request],
+        connections: int,
+        depth: int,
+        *,
+        most: int = 1 << 60,
+        read_rate: float = 0,
+        share: int = 1,
+    ) -> None:
         """Repeats the requests in the background, with `depth` outstanding per connection. `most` limits their total.
         `share` is the number of floods that run together, and divide the neighbour's rates between them."""
         parts = connections * share
@@ -141,7 +152,9 @@ class Traffic:
                     channel = self.open(port)
                     channel.socket.bytes_per_second = read_rate or BYTES_PER_SECOND / parts
                     try:
-                        return self._flood_on(channel, pending, REQUESTS_PER_SECOND[port] / parts, BYTES_PER_SECOND / parts)
+                        return self._flood_on(
+                            channel, pending, REQUESTS_PER_SECOND[port] / parts, BYTES_PER_SECOND / parts
+                        )
                     finally:
                         self.close(channel)
                 self._stopping.wait(RETRY_PAUSE * connections)
@@ -159,6 +172,7 @@ class Traffic:
 
     def park(self, port: str, per_connection: list[list[Request]], complete: bool = True) -> None:
         """Opens a connection for each list of requests and sends them. It reads no replies."""
+
         def work(share: list[list[Request]]) -> None:
             for requests in share:
                 if not self._stopping.is_set():
@@ -171,8 +185,10 @@ class Traffic:
 
     def await_replies(self, connections: int) -> None:
         """Waits until this many connections have begun to receive large replies."""
+
         def has_begun(socket: PacedSocket) -> int:
             return socket.received_bytes >= CHUNK_BYTES
+
         self._await(lambda: self._total(has_begun) >= connections, has_begun)
 
     def _total(self, measure: Callable[[PacedSocket], int]) -> int:
@@ -194,6 +210,7 @@ class Traffic:
                 work(*arguments)
             except Exception:  # pylint: disable=broad-except
                 self.crashes.append(traceback.format_exc())
+
         self._threads.append(threading.Thread(target=guarded, daemon=True))
         self._threads[-1].start()
 

@@ -19,8 +19,12 @@ def record() -> dict[str, Any]:
         rows, notes = test.record(plan, OUT, named, test.say)
     except HarnessError as error:
         return {"error": str(error), "code": error.code}
-    return {"rows": rows, "notes": notes, "settings": [note for note in notes if isinstance(note, Setting)],
-            "faults": fault_list.show(test.schedule(plan))}
+    return {
+        "rows": rows,
+        "notes": notes,
+        "settings": [note for note in notes if isinstance(note, Setting)],
+        "faults": fault_list.show(test.schedule(plan)),
+    }
 
 
 try:

@@ -28,17 +28,21 @@ def choose(requested: int | None = None) -> Jobs:
     cores = sorted(os.sched_getaffinity(0))
     count, reason = (requested, "--jobs") if requested else min(_limits(len(cores)), key=lambda limit: limit[0])
     # All cores are shared out, so that containers with quotas do not compete for the first cores of their host.
-    return Jobs([set(cores[job % len(cores)::count]) for job in range(count)], reason)
+    return Jobs([set(cores[job % len(cores) :: count]) for job in range(count)], reason)
 
 
 def _limits(cores: int) -> Iterator[tuple[int, str]]:
     yield cores, "one per core"
     for group in _groups("cpu"):
-        match _numbers(group / "cpu.max") or _numbers(group / "cpu.cfs_quota_us") + _numbers(group / "cpu.cfs_period_us"):
+        match _numbers(group / "cpu.max") or _numbers(group / "cpu.cfs_quota_us") + _numbers(
+            group / "cpu.cfs_period_us"
+        ):
             case [quota, period]:
                 yield math.ceil(quota / period), f"the CPU quota is {quota / period:g}"
     for free in _free_memory():
-        yield max(1, free // MEMORY_PER_JOB), f"{max(0, free) >> 20:,} MiB are free, and a job may need {MEMORY_PER_JOB >> 20:,}"
+        yield max(
+            1, free // MEMORY_PER_JOB
+        ), f"{max(0, free) >> 20:,} MiB are free, and a job may need {MEMORY_PER_JOB >> 20:,}"
 
 
 def _free_memory() -> Iterator[int]:
@@ -46,8 +50,11 @@ def _free_memory() -> Iterator[int]:
         yield int(available[1]) << 10
     for group in _groups("memory"):
         # The page cache can be reclaimed, so it counts as free.
-        for limit, fields in (("memory.max", "anon|shmem"), ("memory.high", "anon|shmem"),
-                              ("memory.limit_in_bytes", "total_rss|total_shmem")):
+        for limit, fields in (
+            ("memory.max", "anon|shmem"),
+            ("memory.high", "anon|shmem"),
+            ("memory.limit_in_bytes", "total_rss|total_shmem"),
+        ):
             used = sum(map(int, re.findall(rf"^(?:{fields}) (\d+)", _read(group / "memory.stat"), re.MULTILINE)))
             yield from (size - used for size in _numbers(group / limit))
 

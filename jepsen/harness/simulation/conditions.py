@@ -4,8 +4,20 @@ import random
 from dataclasses import dataclass
 
 # For a thread of each node, the share of its calls at which it stalls. The event loops make far more calls than the others.
-SLOW_ONE_IN = {"": 0, "main": 300, "etcd": 300, "http": 100, "log": 8, "apply": 30, "read": 30, "flush": 30, "snapshot": 30,
-               "prepare": 8, "verify": 30, "reclaim": 8}
+SLOW_ONE_IN = {
+    "": 0,
+    "main": 300,
+    "etcd": 300,
+    "http": 100,
+    "log": 8,
+    "apply": 30,
+    "read": 30,
+    "flush": 30,
+    "snapshot": 30,
+    "prepare": 8,
+    "verify": 30,
+    "reclaim": 8,
+}
 
 
 @dataclass(frozen=True)
@@ -22,14 +34,23 @@ class Conditions:
     window: int
 
     def describe(self) -> str:
-        return (f"simulated with {self.latency_us} us of latency, fsyncs of {self.sync_us} us, TCP windows of "
-                f"{self.window >> 10} KiB, one stall in {self.stall_one_in:,} calls, and "
-                + (f"a slow {self.slow_thread} thread" if self.slow_thread else "no slow thread"))
+        return (
+            f"simulated with {self.latency_us} us of latency, fsyncs of {self.sync_us} us, TCP windows of "
+            f"{self.window >> 10} KiB, one stall in {self.stall_one_in:,} calls, and "
+            + (f"a slow {self.slow_thread} thread" if self.slow_thread else "no slow thread")
+        )
 
 
 def of_seed(seed: int) -> Conditions:
     chance = random.Random(f"{seed}/conditions")
     slow = chance.choice(list(SLOW_ONE_IN))
-    return Conditions(seed, preempt_one_in=4 << chance.randrange(6), stall_one_in=500 << chance.randrange(6), slow_thread=slow,
-                      slow_one_in=SLOW_ONE_IN[slow], latency_us=25 << chance.randrange(5), sync_us=100 << chance.randrange(6),
-                      window=32_768 << chance.randrange(6))
+    return Conditions(
+        seed,
+        preempt_one_in=4 << chance.randrange(6),
+        stall_one_in=500 << chance.randrange(6),
+        slow_thread=slow,
+        slow_one_in=SLOW_ONE_IN[slow],
+        latency_us=25 << chance.randrange(5),
+        sync_us=100 << chance.randrange(6),
+        window=32_768 << chance.randrange(6),
+    )

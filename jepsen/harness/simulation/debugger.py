@@ -27,12 +27,17 @@ def programs(launcher: int) -> list[tuple[str, int]]:
 
 def offer(launcher: int, at: float, directory: Path) -> None:
     """Returns when the user wants to continue. Without input, it waits for a signal."""
-    print(f"\nHalted at {quantity.show(at)}. Attach a debugger from another terminal (a node that is down is not listed):\n")
+    print(
+        f"\nHalted at {quantity.show(at)}. Attach a debugger from another terminal (a node that is down is not listed):\n"
+    )
     for name, pid in programs(launcher):
         print(f"  {name:<18} gdb -p {pid}")
-    print(f"\n`thread apply all bt` shows all threads. The logs so far are in {directory},\n"
-          f"and the nodes' data is under /proc/{launcher}/root/dev/shm.\n"
-          "Press Enter to continue, for example to a breakpoint, or Ctrl-C to end the test.", flush=True)
+    print(
+        f"\n`thread apply all bt` shows all threads. The logs so far are in {directory},\n"
+        f"and the nodes' data is under /proc/{launcher}/root/dev/shm.\n"
+        "Press Enter to continue, for example to a breakpoint, or Ctrl-C to end the test.",
+        flush=True,
+    )
     # A background job that reads its terminal would be stopped, and could then not be interrupted.
     signal.signal(signal.SIGTTIN, signal.SIG_IGN)
     with contextlib.suppress(OSError):

@@ -43,14 +43,25 @@ class Exit:
 
 def _environment(root: Path) -> dict[str, object]:
     library = root / "bin" / LIBRARY.name if root == INSIDE else preloading.loadable(LIBRARY.resolve())
-    return {"PATH": "/usr/bin:/bin", "LANG": "C.UTF-8", "TZ": "UTC0", "TMPDIR": root, "MALLOC_ARENA_MAX": 1,
-            "PYTHONHASHSEED": 0, "PYTHONPATH": root / SOURCE.name / "jepsen", "QUORATE_BIN": root / "bin",
-            "LD_PRELOAD": library, **({} if root == INSIDE else {"SIMULATED_ROOT": root})}
+    return {
+        "PATH": "/usr/bin:/bin",
+        "LANG": "C.UTF-8",
+        "TZ": "UTC0",
+        "TMPDIR": root,
+        "MALLOC_ARENA_MAX": 1,
+        "PYTHONHASHSEED": 0,
+        "PYTHONPATH": root / SOURCE.name / "jepsen",
+        "QUORATE_BIN": root / "bin",
+        "LD_PRELOAD": library,
+        **({} if root == INSIDE else {"SIMULATED_ROOT": root}),
+    }
 
 
 def check_machine() -> None:
     if (platform.system(), platform.machine()) != ("Linux", "x86_64"):
-        raise HarnessError(f"a simulation needs Linux on x86-64, but this is {platform.system()} on {platform.machine()}")
+        raise HarnessError(
+            f"a simulation needs Linux on x86-64, but this is {platform.system()} on {platform.machine()}"
+        )
     if not PROGRAM.exists():
         raise HarnessError(f"{PROGRAM} is not built: {REBUILD}. A build with sanitizers cannot be simulated")
 
@@ -59,7 +70,9 @@ def check_machine() -> None:
 def interpreter() -> str:
     """Prefers the system's Python, so that a seed gives the same run for users with different virtual environments."""
     system, check = "/usr/bin/python3", "import ctypes, compileall, ssl, sys; sys.exit(sys.version_info < (3, 10))"
-    usable = Path(system).exists() and subprocess.run([system, "-I", "-S", "-c", check], capture_output=True).returncode == 0
+    usable = (
+        Path(system).exists() and subprocess.run([system, "-I", "-S", "-c", check], capture_output=True).returncode == 0
+    )
     return system if usable else sys.executable
 
 
@@ -71,26 +84,56 @@ def frozen_sources() -> "tempfile.TemporaryDirectory[str]":
         target = copy.name / source.relative_to(ROOT)
         target.parent.mkdir(parents=True, exist_ok=True)
         shutil.copyfile(source, target)
-    subprocess.run([interpreter(), "-S", "-m", "compileall", "-q", "--invalidation-mode", "unchecked-hash",
-                    "-d", str(SOURCE), copy.name], env={"PYTHONHASHSEED": "0"}, check=True)
+    subprocess.run(
+        [
+            interpreter(),
+            "-S",
+            "-m",
+            "compileall",
+            "-q",
+            "--invalidation-mode",
+            "unchecked-hash",
+            "-d",
+            str(SOURCE),
+            copy.name,
+        ],
+        env={"PYTHONHASHSEED": "0"},
+        check=True,
+    )
     return copy
 
 
-def run(arguments: list[str], conditions: Conditions, directory: Path, on_poll: Callable[[], None] = lambda: None,
-        stop_at: float | None = None, source: Path | None = None, variables: Mapping[str, str] | None = None,
-        root: Path = INSIDE) -> Exit:
+def run(
+    arguments: list[str],
+    conditions: Conditions,
+    directory: Path,
+    on_poll: Callable[[], None] = lambda: None,
+    stop_at: float | None = None,
+    source: Path | None = None,
+    variables: Mapping[str, str] | None = None,
+    root: Path = INSIDE,
+) -> Exit:
     """`directory` appears as OUT and receives the LOG. An exception from `on_poll` ends the simulation.
 
     `source` appears as SOURCE in place of the frozen harness, and `variables` extend the environment.
     With an empty directory as `root`, the run needs no namespaces, but cannot be replayed exactly."""
     environment = {**_environment(root), **ENVIRONMENT, **(variables or {})}
-    settings = {"command": [interpreter(), "-B", "-S", *arguments], "conditions": dataclasses.asdict(conditions),
-                "environment": [f"{name}={value}" for name, value in environment.items()],
-                "root": str(root), "log": str(root / OUT.name / LOG),
-                "mounts": {SOURCE.name: str(source or frozen_sources().name), "bin": str(BIN.resolve()),
-                           OUT.name: str(directory)},
-                "halt_us": None if stop_at is None else round(stop_at * 1e6)}
-    with subprocess.Popen([*DIE_WITH_PARENT, str(PROGRAM)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as process:
+    settings = {
+        "command": [interpreter(), "-B", "-S", *arguments],
+        "conditions": dataclasses.asdict(conditions),
+        "environment": [f"{name}={value}" for name, value in environment.items()],
+        "root": str(root),
+        "log": str(root / OUT.name / LOG),
+        "mounts": {
+            SOURCE.name: str(source or frozen_sources().name),
+            "bin": str(BIN.resolve()),
+            OUT.name: str(directory),
+        },
+        "halt_us": None if stop_at is None else round(stop_at * 1e6),
+    }
+    with subprocess.Popen(
+        [*DIE_WITH_PARENT, str(PROGRAM)], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0
+    ) as process:
         try:
             event = _exchange(process, json.dumps(settings), on_poll)
             if stop_at is not None and event["event"] == "halted":
@@ -134,7 +177,9 @@ def needs_inexact() -> bool:
         probe(inexact=True)
         return True
     except HarnessError as error:
-        raise HarnessError(f"{error}. No test was run. `{COMMAND} test-all` runs tests on real time", error.code) from None
+        raise HarnessError(
+            f"{error}. No test was run. `{COMMAND} test-all` runs tests on real time", error.code
+        ) from None
 
 
 def _exchange(process: "subprocess.Popen[bytes]", line: str, on_poll: Callable[[], None]) -> Any:

@@ -33,11 +33,20 @@ class Recorded:
 def check(plan: Plan) -> None:
     """Raises an error for any part of the plan that cannot be simulated."""
     launcher.check_machine()
-    parts = (("--endpoints", plan.endpoints, "that cluster runs on real time"),
-             ("--database", plan.database, "other programs make calls that are not simulated, and Go bypasses the C library"),
-             ("--network namespaces", plan.network == "namespaces", "it needs the kernel's network. Use proxy or virtual"),
-             (plan.workload, plan.kind.measures_load,
-              "it checks resident memory and the sharing of CPU time, which are not simulated"))
+    parts = (
+        ("--endpoints", plan.endpoints, "that cluster runs on real time"),
+        (
+            "--database",
+            plan.database,
+            "other programs make calls that are not simulated, and Go bypasses the C library",
+        ),
+        ("--network namespaces", plan.network == "namespaces", "it needs the kernel's network. Use proxy or virtual"),
+        (
+            plan.workload,
+            plan.kind.measures_load,
+            "it checks resident memory and the sharing of CPU time, which are not simulated",
+        ),
+    )
     if rejected := [f"{name} cannot be simulated: {reason}" for name, used, reason in parts if used]:
         raise HarnessError("; ".join(rejected), USAGE)
 
@@ -46,22 +55,32 @@ def adapt_to_machine(plan: Plan) -> None:
     """Falls back to a simulation without namespaces if the machine forbids them."""
     plan.inexact = plan.inexact or launcher.needs_inexact()
     if plan.inexact and plan.stop_at is not None:
-        raise HarnessError("--stop-at needs an exact replay, which needs root or user namespaces. Run the test without it")
+        raise HarnessError(
+            "--stop-at needs an exact replay, which needs root or user namespaces. Run the test without it"
+        )
 
 
-def record(plan: Plan, directory: Path, tell: Callable[[str], None], cancelled: threading.Event | None = None) -> Recorded:
+def record(
+    plan: Plan, directory: Path, tell: Callable[[str], None], cancelled: threading.Event | None = None
+) -> Recorded:
     """Only plan.arguments() enters the simulation, so that command repeats the test exactly."""
     chosen = tuning.conditions_of(plan)
     if plan.inexact:
         tell(INEXACT)
     tell(chosen.describe())
-    with open(directory / launcher.LOG, "w+", encoding="utf-8", errors="replace") as log, launcher.new_root(plan.inexact) as root:
+    with open(directory / launcher.LOG, "w+", encoding="utf-8", errors="replace") as log, launcher.new_root(
+        plan.inexact
+    ) as root:
+
         def relay() -> None:
             if cancelled and cancelled.is_set():
                 raise KeyboardInterrupt
             for line in log.read().splitlines():
                 tell(line)
-        ended = launcher.run(["-m", "harness.simulation", *plan.arguments()], chosen, directory, relay, plan.stop_at, root=root)
+
+        ended = launcher.run(
+            ["-m", "harness.simulation", *plan.arguments()], chosen, directory, relay, plan.stop_at, root=root
+        )
     if ended.code == errno.ENOSPC:
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), str(directory))
     if ended.code != 0:

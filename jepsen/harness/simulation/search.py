@@ -49,13 +49,18 @@ def parse_seeds(text: str) -> range:
     match = re.fullmatch(r"(\d{1,18})(?:(?:\.\.|-)(\d{1,18}))?", text, re.ASCII)
     seeds = range(int(match[1]), int(match[2] or match[1]) + 1) if match else range(0)
     if not 0 < len(seeds) <= MAX_SEEDS:
-        raise argparse.ArgumentTypeError(f"'{text}' is not an ascending range such as 1..200, of at most {MAX_SEEDS:,} seeds")
+        raise argparse.ArgumentTypeError(
+            f"'{text}' is not an ascending range such as 1..200, of at most {MAX_SEEDS:,} seeds"
+        )
     return seeds
 
 
 def all_workloads(secure: bool = False) -> list[str]:
-    return [name for name, kind in plans.workloads().items()
-            if not (kind.expected_invalid or kind.measures_load or (secure and kind.scenario))]
+    return [
+        name
+        for name, kind in plans.workloads().items()
+        if not (kind.expected_invalid or kind.measures_load or (secure and kind.scenario))
+    ]
 
 
 def seeded_network(seed: int) -> str:
@@ -65,9 +70,13 @@ def seeded_network(seed: int) -> str:
 def is_usable(kind: type[nemesis.Nemesis], plan: Plan) -> bool:
     if kind.name in ONLY_IF_NAMED or plans.unsuitable(plan, [kind.name]):
         return False
-    if plan.secure and (kind.name == "clock-jump" or (plan.network == "proxy" and not set(kind.needs) <= set(TLS_KINDS))):
+    if plan.secure and (
+        kind.name == "clock-jump" or (plan.network == "proxy" and not set(kind.needs) <= set(TLS_KINDS))
+    ):
         return False
-    return plan.voters >= 3 or not (kind.of in ("network", "ports") or kind.needs_majority or kind.needs_copies or kind.exclusive)
+    return plan.voters >= 3 or not (
+        kind.of in ("network", "ports") or kind.needs_majority or kind.needs_copies or kind.exclusive
+    )
 
 
 def with_seeded_nemeses(plan: Plan) -> Plan:
@@ -77,8 +86,9 @@ def with_seeded_nemeses(plan: Plan) -> Plan:
 
 
 class Search:
-    def __init__(self, seeds: range, plan_of: Callable[[int], Plan], report: Callable[[Json], None],
-                 fail_fast: bool = False) -> None:
+    def __init__(
+        self, seeds: range, plan_of: Callable[[int], Plan], report: Callable[[Json], None], fail_fast: bool = False
+    ) -> None:
         """`report` receives the result of each seed."""
         self._total, self._plan_of, self._report = len(seeds), plan_of, report
         self._cancelled, self._lock = threading.Event(), threading.Lock()
@@ -119,8 +129,10 @@ class Search:
         with self._lock:
             verdicts = "".join(f", {count:,} {WORDS[code]}" for code, count in sorted(self._verdicts.items()))
             shrinking = ", ".join(f"seed {seed}" for seed in sorted(self._shrinking))
-            return (f"{sum(self._verdicts.values()):,} of {self._total:,} seeds{verdicts}: {self._simulated / 3600:.2f} hours "
-                    f"simulated in {time.monotonic() - self._began:.0f} s{shrinking and '. Shrinking '}{shrinking}")
+            return (
+                f"{sum(self._verdicts.values()):,} of {self._total:,} seeds{verdicts}: {self._simulated / 3600:.2f} hours "
+                f"simulated in {time.monotonic() - self._began:.0f} s{shrinking and '. Shrinking '}{shrinking}"
+            )
 
     def _work(self, cores: set[int], directory: Path) -> None:
         os.sched_setaffinity(0, cores)
@@ -132,8 +144,15 @@ class Search:
 
     def _test(self, plan: Plan, files: Path, saved: Path) -> None:
         tried = trial.attempt_in(files, plan, self._cancelled)
-        result = {"seed": plan.seed, "workload": plan.workload, "verdict": WORDS[tried.code].lower(),
-                  "checkers": tried.checkers, "trace": tried.trace, "seconds": tried.seconds, "args": plan.arguments()}
+        result = {
+            "seed": plan.seed,
+            "workload": plan.workload,
+            "verdict": WORDS[tried.code].lower(),
+            "checkers": tried.checkers,
+            "trace": tried.trace,
+            "seconds": tried.seconds,
+            "args": plan.arguments(),
+        }
         with self._lock:
             self._verdicts[tried.code] += 1
             self._simulated += tried.seconds

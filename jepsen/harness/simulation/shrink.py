@@ -52,7 +52,7 @@ class Shrinker:
         while size:
             for end in range(len(self._events()), 0, -size):
                 events = self._events()
-                self._fails(events[:max(0, end - size)] + events[end:])
+                self._fails(events[: max(0, end - size)] + events[end:])
             size = min(size, len(self._events())) // 2
 
     def _remove_nemeses(self) -> None:

@@ -32,9 +32,14 @@ class Trial:
     def detail(self) -> str:
         """The evidence for the most specific cause of a verdict other than valid."""
         if cause := next(iter(causes.found(self.results)), None):
-            listed = [one | {"group": causes.cause_of(one["checker"], one["cause"])} for one in parts.violations_of(self.results)]
+            listed = [
+                one | {"group": causes.cause_of(one["checker"], one["cause"])}
+                for one in parts.violations_of(self.results)
+            ]
             return causes.evidence(self.results, listed, cause)
-        details = (row.get("detail") for row in causes.objects(self.results, "checkers") if row["name"] in self.checkers)
+        details = (
+            row.get("detail") for row in causes.objects(self.results, "checkers") if row["name"] in self.checkers
+        )
         return str(next(filter(None, details), self.error))
 
 
@@ -63,11 +68,18 @@ def save(tried: Trial, files: Path, directory: Path) -> None:
 
 def _judge(plan: Plan, directory: Path, recorded: run.Recorded) -> Trial:
     path = directory / "results.json"
-    done = subprocess.run([BIN / "quorate-check", "--results", path, directory / "history.jsonl"], capture_output=True,
-                          text=True, check=False, start_new_session=True)
+    done = subprocess.run(
+        [BIN / "quorate-check", "--results", path, directory / "history.jsonl"],
+        capture_output=True,
+        text=True,
+        check=False,
+        start_new_session=True,
+    )
     if done.returncode not in outcome.WORDS:
         raise HarnessError(f"the history could not be checked: {done.stderr.strip()}", BUG)
     code = outcome.amend(path, recorded.rows, recorded.notes, recorded.summary())
     results = json.loads(path.read_text(encoding="utf-8"))
-    checkers = tuple(row["name"] for row in results["checkers"] if row["valid"] == results["valid"] and row["valid"] is not True)
+    checkers = tuple(
+        row["name"] for row in results["checkers"] if row["valid"] == results["valid"] and row["valid"] is not True
+    )
     return Trial(plan, code, checkers, recorded.faults, recorded.trace, recorded.seconds, results=results)

@@ -10,10 +10,16 @@ from harness.timed_search.service import NO_FAULT, RECOVERY, SEVERAL, Tally
 from harness.timed_search.summary import Json
 from report.words import duration, plural
 
-LEVELS = {"writes": "linearizable", "strong": "linearizable", "strong-local": "linearizable, nearby",
-          "bounded": "limited staleness", "session": "read-your-writes", "eventual": "consistent prefix"}
+LEVELS = {
+    "writes": "linearizable",
+    "strong": "linearizable",
+    "strong-local": "linearizable, nearby",
+    "bounded": "limited staleness",
+    "session": "read-your-writes",
+    "eventual": "consistent prefix",
+}
 FEW_OPERATIONS = 30  # A share of fewer operations is mostly chance, and is drawn faintly.
-SHADES = 3           # of the grid, as in search.css
+SHADES = 3  # of the grid, as in search.css
 MARKS = {"invalid": "✕", "unknown": "?"}  # in the order of their precedence
 
 
@@ -31,8 +37,10 @@ def _service_cell(level: str, tally: Tally) -> str:
     percent = 1000 * tally.served // tally.operations / 10  # rounded down, so that 100% means all
     age = tally.worst_staleness_us
     stale = "" if age is None else f"<mark>{duration(age)} stale</mark>" if age else "<small>none stale</small>"
-    return (f'<td data-level="{level}" class="{"few" if tally.operations < FEW_OPERATIONS else ""}"><b>{percent:g}%</b> '
-            f"<small>of {tally.operations:,}</small>{bar(percent / 100)}{stale}")
+    return (
+        f'<td data-level="{level}" class="{"few" if tally.operations < FEW_OPERATIONS else ""}"><b>{percent:g}%</b> '
+        f"<small>of {tally.operations:,}</small>{bar(percent / 100)}{stale}"
+    )
 
 
 def _service_row(title: str, rows: list[Json], style: str = "") -> str:
@@ -53,8 +61,11 @@ def service(summary: Json, pinned: bool) -> str:
     if not by_fault:
         return f'<p class="{style}">The tests recorded no such operations.</p>'
     body = _service_row("No fault", by_fault.pop(NO_FAULT, []))
-    last = "".join(_service_row(title, by_fault.pop(name))
-                   for name, title in ((SEVERAL, "Several at once"), (RECOVERY, "Just after a fault")) if name in by_fault)
+    last = "".join(
+        _service_row(title, by_fault.pop(name))
+        for name, title in ((SEVERAL, "Several at once"), (RECOVERY, "Just after a fault"))
+        if name in by_fault
+    )
     for family, faults in families.grouped(by_fault).items():
         body += _service_row(family, [row for fault in faults for row in by_fault[fault]])
         body += "".join(_service_row(fault, by_fault[fault], "single") for fault in faults)
@@ -77,29 +88,56 @@ def _grid_label(scope: str, name: str, is_tested: bool, title: str) -> str:
 def grid(summary: Json) -> str:
     groups, gap = {"": [NO_FAULT], **families.grouped(summary["faults"])}, '<td class="gap">'
     titles = gap.join(f'<th colspan="{len(faults)}"><span>{family}</span>' for family, faults in groups.items())
-    labels = gap.join("".join(_grid_label("col", fault, summary["faults"].get(fault) != 0, families.description(fault))
-                              for fault in faults) for faults in groups.values())
+    labels = gap.join(
+        "".join(
+            _grid_label("col", fault, summary["faults"].get(fault) != 0, families.description(fault))
+            for fault in faults
+        )
+        for faults in groups.values()
+    )
     body = ""
     for workload, tests in summary["workloads"].items():
         tested = summary["grid"].get(workload, {})
-        body += "<tr>" + _grid_label("row", workload, tests > 0, plural(tests, "test")) + gap.join(
-            "".join(_grid_cell(workload, fault, tested.get(fault, {})) for fault in faults) for faults in groups.values())
-    keys = {"": "not tested", "shade1": "1 valid test", "shade2": "2", "shade3": "3 or more", **{word: word for word in MARKS}}
-    legend = "".join(f'<span><i class="{style}">{MARKS.get(style, "")}</i>{text}</span>' for style, text in keys.items())
-    return f'<p class="legend">{legend}</p>' + _scrolling("grid", f'<tr class="families"><th>{titles}<tr><th>{labels}', body)
+        body += (
+            "<tr>"
+            + _grid_label("row", workload, tests > 0, plural(tests, "test"))
+            + gap.join(
+                "".join(_grid_cell(workload, fault, tested.get(fault, {})) for fault in faults)
+                for faults in groups.values()
+            )
+        )
+    keys = {
+        "": "not tested",
+        "shade1": "1 valid test",
+        "shade2": "2",
+        "shade3": "3 or more",
+        **{word: word for word in MARKS},
+    }
+    legend = "".join(
+        f'<span><i class="{style}">{MARKS.get(style, "")}</i>{text}</span>' for style, text in keys.items()
+    )
+    return f'<p class="legend">{legend}</p>' + _scrolling(
+        "grid", f'<tr class="families"><th>{titles}<tr><th>{labels}', body
+    )
 
 
 def counts(title: str, named: dict[str, int], largest: int) -> str:
     """A bar for the share of the names that occurred. It unfolds into a logarithmic bar for each count."""
     reached = sum(map(bool, named.values()))
-    rows = "".join(f'<tr class="{"" if count else "unknown"}"><th scope="row">{escape(name)}'
-                   f"<td>{bar(math.log1p(count) / math.log1p(largest or 1))}<td>{count:,}"
-                   for name, count in sorted(named.items(), key=lambda item: -item[1]))
-    return (f'<details class="counts"><summary><b>{escape(title)}</b>{bar(reached / (len(named) or 1))}'
-            f"<span>{reached} of {len(named)}</span></summary><table>{rows}</table></details>")
+    rows = "".join(
+        f'<tr class="{"" if count else "unknown"}"><th scope="row">{escape(name)}'
+        f"<td>{bar(math.log1p(count) / math.log1p(largest or 1))}<td>{count:,}"
+        for name, count in sorted(named.items(), key=lambda item: -item[1])
+    )
+    return (
+        f'<details class="counts"><summary><b>{escape(title)}</b>{bar(reached / (len(named) or 1))}'
+        f"<span>{reached} of {len(named)}</span></summary><table>{rows}</table></details>"
+    )
 
 
 def situation_bars(summary: Json) -> str:
     occurred = summary["situations"]
-    return "".join(counts(area, {situations.CATALOGUE[name].text: occurred[name] for name in names}, max(occurred.values()))
-                   for area, names in situations.AREAS.items())
+    return "".join(
+        counts(area, {situations.CATALOGUE[name].text: occurred[name] for name in names}, max(occurred.values()))
+        for area, names in situations.AREAS.items()
+    )

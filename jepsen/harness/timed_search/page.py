@@ -32,26 +32,37 @@ def _header(summary: Json) -> str:
     violated = escape("; ".join(views.properties_with(VIOLATED, summary)))
     notes = "".join(f"<p>{escape(note)}</p>" for note in (views.headline(summary), *summary["notes"]))
     report = _link(example, f"Full report of a valid test ({example['workload']})") if example else ""
-    return (f'<header><small>Quorate partition tests</small><h1 class="{verdict}">{verdict.capitalize()}</h1>'
-            f'{violated and f"<p><b>Violated: {violated}.</b></p>"}{notes}<nav>{report}'
-            '<a href="tests.jsonl">Every test’s command</a><a href="summary.json">These figures as JSON</a></nav></header>')
+    return (
+        f'<header><small>Quorate partition tests</small><h1 class="{verdict}">{verdict.capitalize()}</h1>'
+        f'{violated and f"<p><b>Violated: {violated}.</b></p>"}{notes}<nav>{report}'
+        '<a href="tests.jsonl">Every test’s command</a><a href="summary.json">These figures as JSON</a></nav></header>'
+    )
 
 
 def _tiles(summary: Json) -> str:
     held = [row["result"] == HOLDS for row in summary["properties"] if row["result"] != NOT_CHECKED]
-    tiles = (("properties", "properties held", held),
-             ("grid", "workloads ran", summary["workloads"].values()),
-             ("grid", "faults were injected", summary["faults"].values()),
-             ("situations", "situations occurred", summary["situations"].values()))
-    links = "".join(f'<a href="#{target}"><b>{views.reached(counts)}</b>{text}'
-                    f"{charts.bar(sum(map(bool, counts)) / len(counts))}</a>" for target, text, counts in tiles if counts)
+    tiles = (
+        ("properties", "properties held", held),
+        ("grid", "workloads ran", summary["workloads"].values()),
+        ("grid", "faults were injected", summary["faults"].values()),
+        ("situations", "situations occurred", summary["situations"].values()),
+    )
+    links = "".join(
+        f'<a href="#{target}"><b>{views.reached(counts)}</b>{text}'
+        f"{charts.bar(sum(map(bool, counts)) / len(counts))}</a>"
+        for target, text, counts in tiles
+        if counts
+    )
     return f'<div class="tiles">{links}</div>'
 
 
 def _failure_list(lines: list[Json]) -> str:
-    items = "".join(f'<li><b class="{line["verdict"]}">{line["verdict"]}</b>'
-                    f'<div>{_link(line, "{workload}, seed {seed}".format_map(line))}<p>{escape(line["detail"])}</p>'
-                    f"<code>{escape(line['command'])}</code></div>" for line in lines)
+    items = "".join(
+        f'<li><b class="{line["verdict"]}">{line["verdict"]}</b>'
+        f'<div>{_link(line, "{workload}, seed {seed}".format_map(line))}<p>{escape(line["detail"])}</p>'
+        f"<code>{escape(line['command'])}</code></div>"
+        for line in lines
+    )
     return items and f"<ol>{items}</ol>"
 
 
@@ -59,22 +70,38 @@ def _failures(summary: Json) -> str:
     lines, total = views.varied_failures(summary), views.failure_count(summary)
     if summary["verdict"] == "valid":
         return _folded(f"{plural(total, 'test')} exercised too little for a verdict", _failure_list(lines))
-    first, rest = lines[:views.PRINTED_FAILURES], lines[views.PRINTED_FAILURES:]
+    first, rest = lines[: views.PRINTED_FAILURES], lines[views.PRINTED_FAILURES :]
     omitted = f" This page lists {len(lines)}, and tests.jsonl has all {total:,}." if total > len(lines) else ""
-    return _section("failures", "Failures", f"Each command replays its test.{omitted}",
-                    _failure_list(first) + _folded(f"{len(rest)} more", _failure_list(rest)))
+    return _section(
+        "failures",
+        "Failures",
+        f"Each command replays its test.{omitted}",
+        _failure_list(first) + _folded(f"{len(rest)} more", _failure_list(rest)),
+    )
 
 
 def _unfinished(summary: Json) -> str:
-    return _section("unfinished", "Unfinished tests", "", "".join(
-        f"<p>{escape(warning)}</p><code>{escape(command)}</code>" for warning, command in views.overdue(summary)))
+    return _section(
+        "unfinished",
+        "Unfinished tests",
+        "",
+        "".join(
+            f"<p>{escape(warning)}</p><code>{escape(command)}</code>" for warning, command in views.overdue(summary)
+        ),
+    )
 
 
 def _levels(summary: Json) -> str:
     only_pinned = all(row["pinned"] for row in summary["service"])
-    lead = ("The share of operations that were served before their timeout during each kind of fault, "
-            "and the <mark>worst measured staleness</mark> of a read.")
-    return _section("levels", "What each read level buys", lead, f"""
+    lead = (
+        "The share of operations that were served before their timeout during each kind of fault, "
+        "and the <mark>worst measured staleness</mark> of a read."
+    )
+    return _section(
+        "levels",
+        "What each read level buys",
+        lead,
+        f"""
 <input type="radio" name="node" id="unpinned"{"" if only_pinned else " checked"}><label for="unpinned">Any node may answer</label>
 <input type="radio" name="node" id="pinned"{" checked" if only_pinned else ""}><label for="pinned">Pinned to one node</label>
 <input type="checkbox" id="single"><label for="single">Show each fault</label>
@@ -82,14 +109,25 @@ def _levels(summary: Json) -> str:
 <p class="note">Staleness is the time since a client first saw a write that the read missed.
 A pinned operation cannot avoid a node that is down. Some faults stop all nodes.
 Workloads, timeouts and bounds vary between tests, and a waiting client sends fewer operations, so a share is not an uptime.
-Faint bars have fewer than {charts.FEW_OPERATIONS} operations.</p>""")
+Faint bars have fewer than {charts.FEW_OPERATIONS} operations.</p>""",
+    )
 
 
 def _grid(summary: Json) -> str:
-    totals = "".join(charts.counts(title, summary[kind], max(summary[kind].values(), default=0)) for kind, title in (
-        ("workloads", "Tests by workload"), ("faults", "Injections by fault"), ("settings", "Tests by setting")))
-    return _section("grid", "Workloads by faults", "A test marks every fault that it injected. Names in amber were not tested.",
-                    f'{charts.grid(summary)}<div class="columns">{totals}</div>')
+    totals = "".join(
+        charts.counts(title, summary[kind], max(summary[kind].values(), default=0))
+        for kind, title in (
+            ("workloads", "Tests by workload"),
+            ("faults", "Injections by fault"),
+            ("settings", "Tests by setting"),
+        )
+    )
+    return _section(
+        "grid",
+        "Workloads by faults",
+        "A test marks every fault that it injected. Names in amber were not tested.",
+        f'{charts.grid(summary)}<div class="columns">{totals}</div>',
+    )
 
 
 def _situations(summary: Json) -> str:
@@ -99,11 +137,23 @@ def _situations(summary: Json) -> str:
 
 def _left_out(summary: Json) -> str:
     missing = summary["not_exercised"]
-    named = missing | {"situations": [situations.CATALOGUE[name].text for name in missing["situations"]],
-                       "properties": views.properties_with(NOT_CHECKED, summary)}
-    lists = {kind: "".join(f"<li>{escape(views.with_reason(name))}" for name in names) for kind, names in named.items() if names}
-    return _section("left-out", "Not exercised", "The verdict says nothing about these.", "".join(
-        _folded(f"{kind.capitalize()}: {len(named[kind])}", f"<ul>{items}</ul>") for kind, items in lists.items()))
+    named = missing | {
+        "situations": [situations.CATALOGUE[name].text for name in missing["situations"]],
+        "properties": views.properties_with(NOT_CHECKED, summary),
+    }
+    lists = {
+        kind: "".join(f"<li>{escape(views.with_reason(name))}" for name in names)
+        for kind, names in named.items()
+        if names
+    }
+    return _section(
+        "left-out",
+        "Not exercised",
+        "The verdict says nothing about these.",
+        "".join(
+            _folded(f"{kind.capitalize()}: {len(named[kind])}", f"<ul>{items}</ul>") for kind, items in lists.items()
+        ),
+    )
 
 
 def _amount(row: Json, summary: Json) -> str:
@@ -112,20 +162,30 @@ def _amount(row: Json, summary: Json) -> str:
     checked = [f"{amounts} in {plural(tests.get(HOLDS, 0) + tests.get(VIOLATED, 0), 'test')}"] if amounts else []
     if row["name"] == DURABILITY.name and summary["crashes"]:
         checked.append(coverage.tested_against(summary["crashes"]))
-    return ", ".join([*checked, *(f"{word} in {tests[word]:,}" for word in (VIOLATED, UNKNOWN) if word in tests)]) or "–"
+    return (
+        ", ".join([*checked, *(f"{word} in {tests[word]:,}" for word in (VIOLATED, UNKNOWN) if word in tests)]) or "–"
+    )
 
 
 def _property_table(summary: Json, *results: str) -> str:
-    rows = "".join(f'<tr><th scope="row">{escape(row["name"])}<small>{escape(row["meaning"])}</small>'
-                   f'<td class="{result}">{result}<td>{escape(_amount(row, summary))}'
-                   for result in results for row in summary["properties"] if row["result"] == result)
+    rows = "".join(
+        f'<tr><th scope="row">{escape(row["name"])}<small>{escape(row["meaning"])}</small>'
+        f'<td class="{result}">{result}<td>{escape(_amount(row, summary))}'
+        for result in results
+        for row in summary["properties"]
+        if row["result"] == result
+    )
     return rows and f'<table class="properties">{rows}</table>'
 
 
 def _properties(summary: Json) -> str:
     doubtful, others = _property_table(summary, VIOLATED, UNKNOWN), _property_table(summary, HOLDS, NOT_CHECKED)
-    return _section("properties", "Properties", f"{views.property_counts(summary)}.",
-                    doubtful + _folded("The other properties" if doubtful else "All properties and their checks", others))
+    return _section(
+        "properties",
+        "Properties",
+        f"{views.property_counts(summary)}.",
+        doubtful + _folded("The other properties" if doubtful else "All properties and their checks", others),
+    )
 
 
 def render(summary: Json) -> str:

@@ -15,7 +15,11 @@ class Recipe:
 PATIENT = {"timeout": 8, "clients": 60}  # Retries outlast a restart, and enough clients remain for new calls.
 IMPATIENT = {"timeout": 0.5, "clients": 60}  # Clients leave a stuck leader in time to use its successor.
 REGIONS = {"network": "proxy", "profile": profile.parse("regions")}
-SPARE_VOTERS = {"nodes": 5, "learners": None, "rate": 60}  # A membership change can finish while another member is away.
+SPARE_VOTERS = {
+    "nodes": 5,
+    "learners": None,
+    "rate": 60,
+}  # A membership change can finish while another member is away.
 TIGHT_BOUNDS = "strong,bounded:50ms,session"
 
 RECIPES = (
@@ -62,13 +66,23 @@ RECIPES = (
     Recipe("register cas", "halves blackhole-leader one-way pause-leader", learners=1, clients=60),
     Recipe("register append", "lossy flaky swizzle kill-leader", nodes=5, network="proxy"),
     # Only distant followers confirm their reads with polls.
-    Recipe("register", "one-way isolate-leader transfer kill-one", nodes=5, learners=1, clients=60, value_bytes=None, **REGIONS),
+    Recipe(
+        "register",
+        "one-way isolate-leader transfer kill-one",
+        nodes=5,
+        learners=1,
+        clients=60,
+        value_bytes=None,
+        **REGIONS
+    ),
     # The library's retries across leader changes.
     Recipe("library", "shaky-clients pause-leader rolling-restart", time=24),
     # Membership.
     Recipe("register append", "orphan-change", time=24),
     Recipe("append bank", "members replace transfer isolate-leader halves kill-leader kill-all", learners=None),
-    Recipe("register idempotent", "replace members small-logs isolate-leader pause-one", hold=4, time=24, **SPARE_VOTERS),
+    Recipe(
+        "register idempotent", "replace members small-logs isolate-leader pause-one", hold=4, time=24, **SPARE_VOTERS
+    ),
     # Operators' mistakes. A copy has its best chance while the original is away.
     Recipe("register append", "copy-one copy-all kill-one isolate-leader", nodes=3),
     Recipe("append register", "foreign-node renumber copy-all one-way", nodes=3, time=24, secure=True),

@@ -18,9 +18,9 @@ from net import profile
 Options = dict[str, Any]  # of `jepsen/run test`, by their names in argparse
 
 PERIOD = 1_000_000  # The rotation starts again at the seeds 1, 1000001 and so on.
-SECONDS = 16        # enough for about five faults of each kind, and for the recovery after them
-RATE = 150          # Faults find more bugs per CPU second than operations do.
-COSTLY_RATE = 100   # of workloads whose clients are written in Python
+SECONDS = 16  # enough for about five faults of each kind, and for the recovery after them
+RATE = 150  # Faults find more bugs per CPU second than operations do.
+COSTLY_RATE = 100  # of workloads whose clients are written in Python
 MAX_COMPANIONS = 3  # further faults in a test of the sweep
 SOLITARY = ("replace-all",)  # excludes most other faults
 STORIES = nemesis.GROUPS["stories"]
@@ -50,8 +50,11 @@ class Rotation:
         defaults = {"nemesis": "none", "network": "proxy" if "profile" in given else "virtual"}
         self._given, self._make_plan = given, lambda options: make_plan(defaults | options)
         self.workloads = self._usable_workloads()
-        self.faults: list[str] = (plans.parse_nemeses(given["nemesis"]) if "nemesis" in given else
-                                  [name for name in nemesis.REGISTRY if name in SOLITARY or name not in search.ONLY_IF_NAMED])
+        self.faults: list[str] = (
+            plans.parse_nemeses(given["nemesis"])
+            if "nemesis" in given
+            else [name for name in nemesis.REGISTRY if name in SOLITARY or name not in search.ONLY_IF_NAMED]
+        )
 
     def plan_of(self, seed: int) -> Plan:
         chance = random.Random(f"{seed}/rotation")
@@ -107,7 +110,9 @@ class Rotation:
                 test.check(plan, named_faults)
                 if reasons := plans.unsuitable(plan, [fault for fault in plan.nemeses if fault in named_faults]):
                     raise HarnessError("; ".join(f"{fault}: {why}" for fault, why in reasons.items()))
-                if is_named or not (plan.kind.scenario and self._given.keys() & CHOICES.keys()):  # It would ignore them.
+                if is_named or not (
+                    plan.kind.scenario and self._given.keys() & CHOICES.keys()
+                ):  # It would ignore them.
                     usable.append(name)
             except HarnessError as error:
                 errors.append(error)
@@ -137,21 +142,29 @@ def _fits(before: Plan, plan: Plan) -> bool:
 def _conflicts(plan: Plan) -> int:
     own_clients, chosen = plan.kind.has_own_clients, plan.shape
     is_hasty = plan.timeout < 1 + plans.allowance(plan.profile)
-    return sum(map(bool, (
-        plan.profile and plan.network != "proxy",
-        plan.profile and own_clients,
-        plan.profile and chosen.election_timeout,
-        set(plan.nemeses) & set(STORIES) and plan.profile,  # Their steps are timed for near nodes.
-        plan.nodes > plans.MAX_NODES,
-        plan.hold and plan.seconds < nemesis.long_enough(plan.hold),
-        is_hasty and (plan.profile or own_clients or plan.reads_locally),
-        chosen.value_bytes and "--value-bytes" not in plan.kind.options,
-        chosen.batch_bytes and own_clients,  # Their large values would not pass through a small window in time.
-        plan.read != plans.LEVELS and not plan.kind.varies_levels)))
+    return sum(
+        map(
+            bool,
+            (
+                plan.profile and plan.network != "proxy",
+                plan.profile and own_clients,
+                plan.profile and chosen.election_timeout,
+                set(plan.nemeses) & set(STORIES) and plan.profile,  # Their steps are timed for near nodes.
+                plan.nodes > plans.MAX_NODES,
+                plan.hold and plan.seconds < nemesis.long_enough(plan.hold),
+                is_hasty and (plan.profile or own_clients or plan.reads_locally),
+                chosen.value_bytes and "--value-bytes" not in plan.kind.options,
+                chosen.batch_bytes and own_clients,  # Their large values would not pass through a small window in time.
+                plan.read != plans.LEVELS and not plan.kind.varies_levels,
+            ),
+        )
+    )
 
 
 def _load(plan: Plan) -> Options:
     """A test is long enough for its longest fault to last as long as usual."""
     longest = plan.hold or max((nemesis.REGISTRY[name].hold[1] for name in plan.nemeses), default=0)
-    return {"time": max(SECONDS, plan.kind.least_seconds, math.ceil(nemesis.long_enough(longest))),
-            "rate": COSTLY_RATE if plan.kind.has_own_clients else RATE}
+    return {
+        "time": max(SECONDS, plan.kind.least_seconds, math.ceil(nemesis.long_enough(longest))),
+        "rate": COSTLY_RATE if plan.kind.has_own_clients else RATE,
+    }

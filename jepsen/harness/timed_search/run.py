@@ -52,9 +52,16 @@ class TimedSearch:
     def run(self, seconds: float, jobs: capacity.Jobs) -> tuple[int, Json]:
         """Returns the exit code and the summary. The summary's files are written even after an error."""
         interrupted = True
-        test.say("\n".join([f"searching for {seconds:g} s with {jobs}, from seed {self._first_seed}. "
-                            "Ctrl-C ends the search and keeps its results.",
-                            f"The command of each test is in {self._journal}", *self._notes]))
+        test.say(
+            "\n".join(
+                [
+                    f"searching for {seconds:g} s with {jobs}, from seed {self._first_seed}. "
+                    "Ctrl-C ends the search and keeps its results.",
+                    f"The command of each test is in {self._journal}",
+                    *self._notes,
+                ]
+            )
+        )
         pool = concurrent.futures.ThreadPoolExecutor(len(jobs.cores))
         with test.interruptible():
             try:
@@ -72,17 +79,27 @@ class TimedSearch:
 
     def _follow(self, workers: "set[concurrent.futures.Future[None]]", seconds: float) -> None:
         while workers and (left := self._began + seconds - time.monotonic()) > 0:
-            done, workers = concurrent.futures.wait(workers, min(left, PROGRESS_INTERVAL), concurrent.futures.FIRST_EXCEPTION)
+            done, workers = concurrent.futures.wait(
+                workers, min(left, PROGRESS_INTERVAL), concurrent.futures.FIRST_EXCEPTION
+            )
             for worker in done:
                 worker.result()
-            summary = self._publish(interrupted=True, running=True)  # These files remain only if this process is killed.
+            summary = self._publish(
+                interrupted=True, running=True
+            )  # These files remain only if this process is killed.
             test.say(f"{views.clock(summary['seconds']):>6} of {views.clock(seconds)}  {views.progress(summary)}")
 
     def _publish(self, interrupted: bool, running: bool = False) -> Json:
         with self._lock:
             summary = self._summary.to_json()
-        summary |= {"seconds": round(time.monotonic() - self._began, 1), "first_seed": self._first_seed,
-                    "interrupted": interrupted, "running": running, "notes": self._notes, "directory": str(self._directory)}
+        summary |= {
+            "seconds": round(time.monotonic() - self._began, 1),
+            "first_seed": self._first_seed,
+            "interrupted": interrupted,
+            "running": running,
+            "notes": self._notes,
+            "directory": str(self._directory),
+        }
         for name, content in (("summary.json", json.dumps(summary) + "\n"), ("summary.html", page.render(summary))):
             partial = self._directory / f".{name}"
             partial.write_text(content, encoding="utf-8")

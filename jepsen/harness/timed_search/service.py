@@ -17,7 +17,7 @@ NO_FAULT, SEVERAL, RECOVERY = "none", "several", "recovery"  # in place of a fau
 
 class Group(NamedTuple):
     fault: str
-    level: str    # a read level, or "writes"
+    level: str  # a read level, or "writes"
     pinned: bool  # The levels pin different shares of their reads to a node, so a common total would favour some levels.
 
 
@@ -40,8 +40,16 @@ class _Timeline:
     def __init__(self, history: History) -> None:
         self._faults = [fault | {"until": fault["until"] or math.inf} for fault in history.faults]
         self._recovery = recovery.limit_of(history, {})
-        self._starts = sorted({0, *(at for fault in self._faults
-                                    for at in (fault["at"], fault["until"], fault["until"] + self._recovery))})
+        self._starts = sorted(
+            {
+                0,
+                *(
+                    at
+                    for fault in self._faults
+                    for at in (fault["at"], fault["until"], fault["until"] + self._recovery)
+                ),
+            }
+        )
         self._names = [self._name_at(start) for start in self._starts]
 
     def _name_at(self, at: float) -> str:
@@ -80,6 +88,8 @@ def measure(path: Path, all_pinned: bool = False) -> dict[Group, Tally]:
     tallies: dict[Group, Tally] = defaultdict(Tally)
     for i, age in enumerate(staleness.measure(history)):
         if (level := observed.level_of(history, i)) and observed.waited(history, i):
-            group = Group(timeline.fault_of(ops["invoked"][i], ops["returned"][i]), level, all_pinned or bool(ops["node"][i]))
+            group = Group(
+                timeline.fault_of(ops["invoked"][i], ops["returned"][i]), level, all_pinned or bool(ops["node"][i])
+            )
             tallies[group].add(1, observed.was_served(history, i), age)
     return dict(tallies)

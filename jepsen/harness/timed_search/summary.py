@@ -21,7 +21,9 @@ Json = dict[str, Any]
 
 MAX_FAILURES = 50  # that the summary lists; tests.jsonl has all
 IDLE_ROWS = ("faults", "operations")
-MAX_IDLE_SHARE = 0.1  # of the valid tests. Random faults leave a few tests idle, which is no reason to doubt the others.
+MAX_IDLE_SHARE = (
+    0.1  # of the valid tests. Random faults leave a few tests idle, which is no reason to doubt the others.
+)
 OUTSIDE_GUARANTEES = ("boot-slow",)
 # An unfinished test is overdue after so many real seconds, and so many times the median of its workload's finished tests.
 OVERDUE_SECONDS, OVERDUE_FACTOR = 45, 3
@@ -33,23 +35,34 @@ def command_of(plan: Plan) -> str:
 
 def describe(tried: Trial) -> Json:
     """Returns the test's line of tests.jsonl."""
-    return {"seed": tried.plan.seed, "workload": tried.plan.workload, "nemeses": tried.plan.nemeses,
-            "verdict": search.WORDS[tried.code].lower(), "checkers": tried.checkers,
-            "detail": tried.detail,
-            "trace": tried.trace, "seconds": tried.seconds, "args": tried.plan.arguments(), "command": command_of(tried.plan)}
+    return {
+        "seed": tried.plan.seed,
+        "workload": tried.plan.workload,
+        "nemeses": tried.plan.nemeses,
+        "verdict": search.WORDS[tried.code].lower(),
+        "checkers": tried.checkers,
+        "detail": tried.detail,
+        "trace": tried.trace,
+        "seconds": tried.seconds,
+        "args": tried.plan.arguments(),
+        "command": command_of(tried.plan),
+    }
 
 
 def is_idle(tried: Trial) -> bool:
     """Whether the test is unknown only because too few of its faults, writes or local reads happened."""
     rows = [row for row in causes.objects(tried.results, "checkers") if row["name"] in tried.checkers]
-    return tried.code == UNKNOWN and bool(rows) and all(
-        row["name"] == "local-reads" or (row["name"] in IDLE_ROWS and not row["checked"]) for row in rows)
+    return (
+        tried.code == UNKNOWN
+        and bool(rows)
+        and all(row["name"] == "local-reads" or (row["name"] in IDLE_ROWS and not row["checked"]) for row in rows)
+    )
 
 
 @dataclass
 class PropertyTotal:
     meaning: str
-    tests: Counter[str] = field(default_factory=Counter)    # by result
+    tests: Counter[str] = field(default_factory=Counter)  # by result
     checked: Counter[str] = field(default_factory=Counter)  # by unit
 
     def add(self, one: properties.Result) -> None:
@@ -76,7 +89,9 @@ class Summary:
         self._durations: dict[str, list[float]] = {}  # by workload
         self._unfinished: list[Json] = []
         self._service: dict[Group, Tally] = defaultdict(Tally)
-        self._grid: dict[str, dict[str, Counter[str]]] = defaultdict(lambda: defaultdict(Counter))  # by workload and fault
+        self._grid: dict[str, dict[str, Counter[str]]] = defaultdict(
+            lambda: defaultdict(Counter)
+        )  # by workload and fault
         self._example: Json | None = None  # the valid test whose report was saved
 
     def add_service(self, tallies: dict[Group, Tally]) -> None:
@@ -86,9 +101,16 @@ class Summary:
     def add_unfinished(self, plan: Plan, took: float) -> None:
         """Records a test that the end of the search has cancelled."""
         usual = statistics.median(self._durations.get(plan.workload, [0.0]))
-        self._unfinished.append({"seed": plan.seed, "workload": plan.workload, "args": plan.arguments(),
-                                 "command": command_of(plan), "took": round(took, 1),
-                                 "overdue": took >= max(OVERDUE_SECONDS, OVERDUE_FACTOR * usual)})
+        self._unfinished.append(
+            {
+                "seed": plan.seed,
+                "workload": plan.workload,
+                "args": plan.arguments(),
+                "command": command_of(plan),
+                "took": round(took, 1),
+                "overdue": took >= max(OVERDUE_SECONDS, OVERDUE_FACTOR * usual),
+            }
+        )
 
     def add(self, tried: Trial, line: Json) -> None:
         self._verdicts[tried.code] += 1
@@ -120,20 +142,41 @@ class Summary:
         return next((code for code in (INVALID, BUG, UNKNOWN, VALID) if verdicts[code]), UNKNOWN)
 
     def to_json(self) -> Json:
-        counts = {"situations": {name: self._situations[name] for name in situations.CATALOGUE},
-                  "workloads": dict(self._workloads), "faults": dict(self._faults), "settings": dict(self._settings)}
-        return {"verdict": search.WORDS[self.code].lower(), "tests": sum(self._verdicts.values()),
-                "verdicts": {word.lower(): self._verdicts[code] for code, word in search.WORDS.items()},
-                "simulated_seconds": round(self._simulated, 1), "failures": self._failures, "crashes": dict(self._crashes),
-                "unfinished": self._unfinished, "example": self._example,
-                "service": [group._asdict() | asdict(tally) for group, tally in sorted(self._service.items())],
-                "grid": {workload: {fault: dict(tests) for fault, tests in row.items()} for workload, row in self._grid.items()},
-                "properties": [{"name": name, **total.to_json()} for name, total in self._properties.items()], **counts,
-                "not_exercised": {kind: [name for name, count in named.items() if not count] for kind, named in counts.items()}}
+        counts = {
+            "situations": {name: self._situations[name] for name in situations.CATALOGUE},
+            "workloads": dict(self._workloads),
+            "faults": dict(self._faults),
+            "settings": dict(self._settings),
+        }
+        return {
+            "verdict": search.WORDS[self.code].lower(),
+            "tests": sum(self._verdicts.values()),
+            "verdicts": {word.lower(): self._verdicts[code] for code, word in search.WORDS.items()},
+            "simulated_seconds": round(self._simulated, 1),
+            "failures": self._failures,
+            "crashes": dict(self._crashes),
+            "unfinished": self._unfinished,
+            "example": self._example,
+            "service": [group._asdict() | asdict(tally) for group, tally in sorted(self._service.items())],
+            "grid": {
+                workload: {fault: dict(tests) for fault, tests in row.items()} for workload, row in self._grid.items()
+            },
+            "properties": [{"name": name, **total.to_json()} for name, total in self._properties.items()],
+            **counts,
+            "not_exercised": {
+                kind: [name for name, count in named.items() if not count] for kind, named in counts.items()
+            },
+        }
 
 
 def _settings(plan: Plan) -> dict[str, object]:
-    return {**{f"{voters} voters": voters == plan.voters for voters in (3, 4, 5, plan.voters)},
-            "learners": plan.shape.learners, "leader leases": plan.shape.lease_reads == "on", "regions": plan.profile,
-            "TLS": plan.secure, "large values": plan.shape.value_bytes, "small batches": plan.shape.batch_bytes,
-            "other election timeouts": plan.shape.election_timeout}
+    return {
+        **{f"{voters} voters": voters == plan.voters for voters in (3, 4, 5, plan.voters)},
+        "learners": plan.shape.learners,
+        "leader leases": plan.shape.lease_reads == "on",
+        "regions": plan.profile,
+        "TLS": plan.secure,
+        "large values": plan.shape.value_bytes,
+        "small batches": plan.shape.batch_bytes,
+        "other election timeouts": plan.shape.election_timeout,
+    }

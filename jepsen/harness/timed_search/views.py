@@ -38,8 +38,10 @@ def clock(seconds: float) -> str:
 def failure(line: Json) -> str:
     checkers = f" ({', '.join(line['checkers'])})" if line["checkers"] else ""
     saved = f"\n  saved in {line['directory']}" if "directory" in line else ""
-    return (f"{line['verdict'].upper()}: seed {line['seed']}, {line['workload']}{checkers}: "
-            f"{textwrap.shorten(line['detail'], 3 * WIDTH)}\n  {line['command']}{saved}")
+    return (
+        f"{line['verdict'].upper()}: seed {line['seed']}, {line['workload']}{checkers}: "
+        f"{textwrap.shorten(line['detail'], 3 * WIDTH)}\n  {line['command']}{saved}"
+    )
 
 
 def failure_count(summary: Json) -> int:
@@ -58,14 +60,23 @@ def headline(summary: Json) -> str:
     if not summary["tests"]:
         return "No test finished, so no property was checked. Give the search more time."
     state = "was still running when it wrote this page" if summary["running"] else "was interrupted"
-    return (f"{_tests(summary)} simulated {summary['simulated_seconds'] / 60:,.1f} minutes in {summary['seconds']:,.0f} s."
-            + (f" The search {state}." if summary["interrupted"] else ""))
+    return (
+        f"{_tests(summary)} simulated {summary['simulated_seconds'] / 60:,.1f} minutes in {summary['seconds']:,.0f} s."
+        + (f" The search {state}." if summary["interrupted"] else "")
+    )
 
 
 def overdue(summary: Json) -> list[tuple[str, str]]:
     """Returns a warning and a command for each test that may have hung."""
-    return [(f"Seed {one['seed']} ({one['workload']}) was still running after {one['took']:,.0f} s and has no verdict. "
-             "Run it alone to see whether it hangs:", one["command"]) for one in summary["unfinished"] if one["overdue"]]
+    return [
+        (
+            f"Seed {one['seed']} ({one['workload']}) was still running after {one['took']:,.0f} s and has no verdict. "
+            "Run it alone to see whether it hangs:",
+            one["command"],
+        )
+        for one in summary["unfinished"]
+        if one["overdue"]
+    ]
 
 
 def properties_with(result: str, summary: Json) -> list[str]:
@@ -74,8 +85,12 @@ def properties_with(result: str, summary: Json) -> list[str]:
 
 def property_counts(summary: Json) -> str:
     results = Counter(row["result"] for row in summary["properties"])
-    return ", ".join([f"{results[HOLDS]} held", *(f"{results[word]} {word}" for word in (VIOLATED, UNKNOWN, NOT_CHECKED)
-                                                  if results[word])])
+    return ", ".join(
+        [
+            f"{results[HOLDS]} held",
+            *(f"{results[word]} {word}" for word in (VIOLATED, UNKNOWN, NOT_CHECKED) if results[word]),
+        ]
+    )
 
 
 def with_reason(name: str) -> str:
@@ -85,8 +100,10 @@ def with_reason(name: str) -> str:
 
 def _one_line(title: str, names: list[str]) -> str:
     """Lists as many names as fit, and counts the others."""
-    lines = [f"{title}: {'; '.join(names[:count])}" + (f" and {len(names) - count} more" if count < len(names) else "")
-             for count in range(len(names), 0, -1)]
+    lines = [
+        f"{title}: {'; '.join(names[:count])}" + (f" and {len(names) - count} more" if count < len(names) else "")
+        for count in range(len(names), 0, -1)
+    ]
     return next((line for line in lines if len(line) <= WIDTH), lines[-1])
 
 
@@ -99,19 +116,29 @@ def _coverage(summary: Json) -> list[str]:
     width = max(map(len, areas))
     cells = [f"  {area:<{width}} {_bar(counts)} {reached(counts):<8}" for area, counts in areas.items()]
     half = (len(cells) + 1) // 2
-    kinds = ", ".join(f"{reached(summary[kind].values())} {kind}" for kind in ("workloads", "faults", "settings", "situations"))
-    return [f"Coverage: {kinds}. Situations by area:",
-            *("  ".join(pair).rstrip() for pair in itertools.zip_longest(cells[:half], cells[half:], fillvalue=""))]
+    kinds = ", ".join(
+        f"{reached(summary[kind].values())} {kind}" for kind in ("workloads", "faults", "settings", "situations")
+    )
+    return [
+        f"Coverage: {kinds}. Situations by area:",
+        *("  ".join(pair).rstrip() for pair in itertools.zip_longest(cells[:half], cells[half:], fillvalue="")),
+    ]
 
 
 def _findings(summary: Json) -> list[str]:
     missing = summary["not_exercised"]
-    left_out = [*(one.text for one in situations.missing(summary["situations"], main_only=True)),
-                *map(with_reason, missing["workloads"] + missing["faults"] + missing["settings"]),
-                *(situations.CATALOGUE[name].text for name in missing["situations"] if name not in situations.MAIN)]
+    left_out = [
+        *(one.text for one in situations.missing(summary["situations"], main_only=True)),
+        *map(with_reason, missing["workloads"] + missing["faults"] + missing["settings"]),
+        *(situations.CATALOGUE[name].text for name in missing["situations"] if name not in situations.MAIN),
+    ]
     violated = properties_with(VIOLATED, summary)
-    return [*([_one_line("Not exercised", left_out)] if left_out else []), "", f"Properties: {property_counts(summary)}.",
-            *([_one_line("Violated", violated)] if violated else [])]
+    return [
+        *([_one_line("Not exercised", left_out)] if left_out else []),
+        "",
+        f"Properties: {property_counts(summary)}.",
+        *([_one_line("Violated", violated)] if violated else []),
+    ]
 
 
 def text(summary: Json) -> str:

@@ -11,6 +11,7 @@ TTL = 600
 def judge(store, directory, checks):
     def revision():
         return store.ask("get", "any")["header"]["revision"]
+
     store.start_etcd()
     store.etcdctl("put", "kept/leased", "here", "--lease", f"{store.ask('lease', 'grant', TTL)['ID']:x}")
     with contextlib.ExitStack() as stack:
@@ -37,5 +38,8 @@ def judge(store, directory, checks):
     checks.equal("a second move continues above that revision", True, revision() > reached)
     reached = revision()
     store.abort_move(leader.data_dir / "member/snap/db")
-    checks.equal("it can be aborted too, from the leader's directory", (True, kept),
-                 (revision() > reached, records(store, "kept/")))
+    checks.equal(
+        "it can be aborted too, from the leader's directory",
+        (True, kept),
+        (revision() > reached, records(store, "kept/")),
+    )

@@ -46,22 +46,42 @@ def prometheus(cluster, directory, rules):
     if found.returncode:
         raise ClusterError(f"put prometheus into PATH: {found.stderr}")
     (directory / "rules.json").write_text(json.dumps({"groups": [{"name": "etcd", "rules": rules}]}))
-    (directory / "prometheus.json").write_text(json.dumps({
-        "global": {"scrape_interval": "1s", "evaluation_interval": "1s"}, "rule_files": ["rules.json"],
-        "scrape_configs": [{"job_name": "etcd", "static_configs": [{"targets": [node.etcd_endpoint for node in cluster]}]}]}))
+    (directory / "prometheus.json").write_text(
+        json.dumps(
+            {
+                "global": {"scrape_interval": "1s", "evaluation_interval": "1s"},
+                "rule_files": ["rules.json"],
+                "scrape_configs": [
+                    {"job_name": "etcd", "static_configs": [{"targets": [node.etcd_endpoint for node in cluster]}]}
+                ],
+            }
+        )
+    )
     address = f"127.0.0.1:{free_ports(1)[0]}"
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
     def query(expression):
-        with opener.open(f"http://{address}/api/v1/query?query={urllib.parse.quote(expression)}", timeout=TIMEOUT) as reply:
+        with opener.open(
+            f"http://{address}/api/v1/query?query={urllib.parse.quote(expression)}", timeout=TIMEOUT
+        ) as reply:
             return [result["metric"] for result in json.load(reply)["data"]["result"]]
 
     def scrapes_all():
         with contextlib.suppress(OSError):
             return len(query("up == 1")) == len(list(cluster))
 
-    with running([found.stdout.strip(), "--config.file", directory / "prometheus.json", "--web.listen-address", address,
-                  "--storage.tsdb.path", directory / "data"], directory / "prometheus.log"):
+    with running(
+        [
+            found.stdout.strip(),
+            "--config.file",
+            directory / "prometheus.json",
+            "--web.listen-address",
+            address,
+            "--storage.tsdb.path",
+            directory / "data",
+        ],
+        directory / "prometheus.log",
+    ):
         wait_until(scrapes_all, TIMEOUT, "Prometheus does not scrape all nodes", 0.5)
         yield query
 
@@ -71,7 +91,11 @@ def use(cluster):
     for node in cluster:
         with contextlib.closing(GrpcClient(node.etcd_address)) as client, contextlib.suppress(GrpcError):
             lease = client.call("LeaseGrant", TTL=60).ID
-            cancelled, abandoned, renewals = client.stream("Watch"), client.stream("Watch"), client.stream("LeaseKeepAlive")
+            cancelled, abandoned, renewals = (
+                client.stream("Watch"),
+                client.stream("Watch"),
+                client.stream("LeaseKeepAlive"),
+            )
             for watch in cancelled, abandoned:
                 watch.send(create_request={"key": "key"})
                 watch.receive()
@@ -87,6 +111,7 @@ def use(cluster):
 def judge(cluster, directory, checks):
     rules = [{"alert": name, "expr": " ".join(rule), "for": PENDING} for name, rule in RULES.items()]
     with prometheus(cluster, directory, rules) as query:
+
         def expect(what, expression):
             with contextlib.suppress(ClusterError):
                 wait_until(lambda: query(expression), TIMEOUT, what, 0.5)
@@ -94,7 +119,9 @@ def judge(cluster, directory, checks):
 
         with repeating(lambda: use(cluster), 0.1):
             time.sleep(HEALTHY_SECONDS)
-            checks.empty("every alert has data", [name for name, (measured, _) in RULES.items() if not query(f"{measured} >= 0")])
+            checks.empty(
+                "every alert has data", [name for name, (measured, _) in RULES.items() if not query(f"{measured} >= 0")]
+            )
         checks.empty("no alert fires on a healthy cluster", query('ALERTS{alertstate="firing"}[1h]'))
         for role in "leader", "follower":
             leader = cluster.leader()
@@ -103,8 +130,10 @@ def judge(cluster, directory, checks):
             for node in others:
                 node.kill()
             for name in "EtcdNoLeader", "EtcdPeerUnreachable":
-                expect(f"{name} fires when only a {role} survives",
-                       f'ALERTS{{alertname="{name}", alertstate="firing", instance="{survivor.etcd_endpoint}"}}')
+                expect(
+                    f"{name} fires when only a {role} survives",
+                    f'ALERTS{{alertname="{name}", alertstate="firing", instance="{survivor.etcd_endpoint}"}}',
+                )
             for node in others:
                 node.start()
             cluster.wait_ready(TIMEOUT)

@@ -22,7 +22,10 @@ class Checks:
     def empty(self, name, problems):
         problems = [str(problem) for problem in problems]
         self.right, self.wrong = self.right + (not problems), self.wrong + bool(problems)
-        print(f"WRONG {name}: {len(problems)} problems, such as {problems[0][:300]}" if problems else f"RIGHT {name}", flush=True)
+        print(
+            f"WRONG {name}: {len(problems)} problems, such as {problems[0][:300]}" if problems else f"RIGHT {name}",
+            flush=True,
+        )
 
     def equal(self, name, expected, seen):
         self.empty(name, [] if seen == expected else [f"{seen} instead of {expected}"])
@@ -76,6 +79,7 @@ def repeating(step, pause):
                 step()
         except Exception as error:
             errors.append(error)
+
     thread = threading.Thread(target=repeat, daemon=True)
     thread.start()
     try:

@@ -29,7 +29,9 @@ class Server:
         tls = ssl.create_default_context(cafile=self.directory / "apiserver.crt")
         token = (self.directory / "token").read_text().strip()
         headers = {"Authorization": f"Bearer {token}", "Content-Type": "application/json"}
-        with contextlib.closing(http.client.HTTPSConnection("127.0.0.1", self.port, timeout=30, context=tls)) as connection:
+        with contextlib.closing(
+            http.client.HTTPSConnection("127.0.0.1", self.port, timeout=30, context=tls)
+        ) as connection:
             connection.request(method, path, body and json.dumps(body), headers)
             with connection.getresponse() as response:
                 yield response
@@ -62,8 +64,11 @@ class Writer:
         else:
             name, kind = self.chance.choice(list(self.objects)), "MODIFIED" if choice < 0.85 else "DELETED"
             old = self.objects.pop(name)
-            reply = (server.ask("DELETE", f"{MAPS}/{name}") if kind == "DELETED"
-                     else server.ask("PUT", f"{MAPS}/{name}", old | {"data": {"n": str(version_of(old))}}))
+            reply = (
+                server.ask("DELETE", f"{MAPS}/{name}")
+                if kind == "DELETED"
+                else server.ask("PUT", f"{MAPS}/{name}", old | {"data": {"n": str(version_of(old))}})
+            )
         if not reply:
             self.failures += 1
             return
@@ -100,14 +105,18 @@ class Watcher:
 def watch_problems(acknowledged, events):
     """Both lists hold (version, event type, name)."""
     seen = {(0 if kind == "DELETED" else version, kind, name) for version, kind, name in events}
-    return ([f"{change} was not delivered" for change in acknowledged if change not in seen]
-            + [f"{later} came after {earlier}" for earlier, later in zip(events, events[1:]) if later[0] <= earlier[0]])
+    return [f"{change} was not delivered" for change in acknowledged if change not in seen] + [
+        f"{later} came after {earlier}" for earlier, later in zip(events, events[1:]) if later[0] <= earlier[0]
+    ]
 
 
 def list_problems(objects, deleted, listed):
     found = {item["metadata"]["name"]: (version_of(item), item["data"]) for item in listed}
-    return ([f"{name} is {found.get(name)}, not version {version_of(item)}" for name, item in objects.items()
-             if found.get(name) != (version_of(item), item["data"])] + [f"{name} was deleted" for name in deleted & found.keys()])
+    return [
+        f"{name} is {found.get(name)}, not version {version_of(item)}"
+        for name, item in objects.items()
+        if found.get(name) != (version_of(item), item["data"])
+    ] + [f"{name} was deleted" for name in deleted & found.keys()]
 
 
 def start_servers(stack, cluster, directory):
@@ -116,7 +125,9 @@ def start_servers(stack, cluster, directory):
         command = [faults.HERE / "serve_kubernetes.sh", directory, port, urls, "/registry", *flags]
         stack.callback(stack.enter_context(faults.running(command, directory / f"{mode}.log")).kill)
         server = servers[mode] = Server(directory, port)
-        wait_until(lambda: server.ask("GET", "/api/v1/namespaces/default"), faults.TIMEOUT, f"no {mode} server is ready", 0.5)
+        wait_until(
+            lambda: server.ask("GET", "/api/v1/namespaces/default"), faults.TIMEOUT, f"no {mode} server is ready", 0.5
+        )
     return servers
 
 
@@ -127,19 +138,33 @@ def judge(cluster, directory, checks):
         for watcher in watchers.values():
             stack.enter_context(faults.repeating(watcher.step, 0.1))
         with faults.repeating(writer.step, 0.03):
+
             def work():
                 faults.await_more(writer.acknowledged, WRITES_PER_FAULT, "the writer")
+
             work()
             for fault in faults.inject(cluster, work):
-                checks.empty(f"writes continue and no watch must list again when {fault}",
-                             [f"{mode}: {reason}" for mode, watcher in watchers.items() for reason in watcher.relists])
-        last = wait_until(lambda: servers["direct"].ask("POST", MAPS, {"metadata": {"generateName": "last"}, "data": {"n": "0"}}),
-                          faults.TIMEOUT, "the last write failed", 0.5)
+                checks.empty(
+                    f"writes continue and no watch must list again when {fault}",
+                    [f"{mode}: {reason}" for mode, watcher in watchers.items() for reason in watcher.relists],
+                )
+        last = wait_until(
+            lambda: servers["direct"].ask("POST", MAPS, {"metadata": {"generateName": "last"}, "data": {"n": "0"}}),
+            faults.TIMEOUT,
+            "the last write failed",
+            0.5,
+        )
         for mode, watcher in watchers.items():
             wait_until(lambda: watcher.position >= version_of(last), faults.TIMEOUT, f"the {mode} watch is stuck", 0.2)
-            checks.empty(f"{mode}: the watch delivers every acknowledged change once, in order",
-                         watch_problems(writer.acknowledged, watcher.events))
-            checks.empty(f"{mode}: the list has every acknowledged object, and no deleted one",
-                         list_problems(writer.objects, writer.deleted, servers[mode].list()["items"]))
-        print(f"NOTE  {len(writer.acknowledged)} writes were acknowledged and {writer.failures} failed. "
-              f"The longest pause was {faults.longest_gap(writer.times):.1f} s")
+            checks.empty(
+                f"{mode}: the watch delivers every acknowledged change once, in order",
+                watch_problems(writer.acknowledged, watcher.events),
+            )
+            checks.empty(
+                f"{mode}: the list has every acknowledged object, and no deleted one",
+                list_problems(writer.objects, writer.deleted, servers[mode].list()["items"]),
+            )
+        print(
+            f"NOTE  {len(writer.acknowledged)} writes were acknowledged and {writer.failures} failed. "
+            f"The longest pause was {faults.longest_gap(writer.times):.1f} s"
+        )

@@ -15,10 +15,22 @@ ROLLOUT_TIMEOUT = 600
 WRITES_PER_STAGE = 30
 DEPLOYMENTS = "/apis/apps/v1/namespaces/default/deployments"
 WIDGETS = "/apis/judge.invalid/v1/widgets"
-WIDGET_DEFINITION = {"metadata": {"name": "widgets.judge.invalid"}, "spec": {
-    "group": "judge.invalid", "scope": "Cluster", "names": {"kind": "Widget", "plural": "widgets"},
-    "versions": [{"name": "v1", "served": True, "storage": True,
-                  "schema": {"openAPIV3Schema": {"type": "object", "properties": {"size": {"type": "integer"}}}}}]}}
+WIDGET_DEFINITION = {
+    "metadata": {"name": "widgets.judge.invalid"},
+    "spec": {
+        "group": "judge.invalid",
+        "scope": "Cluster",
+        "names": {"kind": "Widget", "plural": "widgets"},
+        "versions": [
+            {
+                "name": "v1",
+                "served": True,
+                "storage": True,
+                "schema": {"openAPIV3Schema": {"type": "object", "properties": {"size": {"type": "integer"}}}},
+            }
+        ],
+    },
+}
 WRITER_KEYS = "/registry/configmaps/default/"
 
 
@@ -35,7 +47,9 @@ def outside_gaps(acknowledged, gaps):
 
 
 def loss_problems(before, after):
-    return [f"{name} was {value} and is {after.get(name)}" for name, value in before.items() if after.get(name) != value]
+    return [
+        f"{name} was {value} and is {after.get(name)}" for name, value in before.items() if after.get(name) != value
+    ]
 
 
 def stored(store, prefix, field):
@@ -46,8 +60,17 @@ def stored(store, prefix, field):
 
 def deployment(image, replicas):
     labels = {"app": "web"}
-    return {"metadata": {"name": "web"}, "spec": {"replicas": replicas, "selector": {"matchLabels": labels}, "template": {
-        "metadata": {"labels": labels}, "spec": {"containers": [{"name": "web", "image": f"judge.invalid/{image}"}]}}}}
+    return {
+        "metadata": {"name": "web"},
+        "spec": {
+            "replicas": replicas,
+            "selector": {"matchLabels": labels},
+            "template": {
+                "metadata": {"labels": labels},
+                "spec": {"containers": [{"name": "web", "image": f"judge.invalid/{image}"}]},
+            },
+        },
+    }
 
 
 class Scenario:
@@ -58,22 +81,37 @@ class Scenario:
 
     def add_widgets(self):
         for size in range(10):
-            self.plane.insist("POST", WIDGETS, {"apiVersion": "judge.invalid/v1", "kind": "Widget",
-                                                "metadata": {"generateName": "widget"}, "size": size})
+            self.plane.insist(
+                "POST",
+                WIDGETS,
+                {
+                    "apiVersion": "judge.invalid/v1",
+                    "kind": "Widget",
+                    "metadata": {"generateName": "widget"},
+                    "size": size,
+                },
+            )
 
     def running_pods(self, image):
         """Says for each pod whether it runs the image."""
-        return [pod["status"]["phase"] == "Running" and pod["spec"]["containers"][0]["image"].endswith(f"/{image}")
-                for pod in self.plane.insist("GET", PODS)["items"]]
+        return [
+            pod["status"]["phase"] == "Running" and pod["spec"]["containers"][0]["image"].endswith(f"/{image}")
+            for pod in self.plane.insist("GET", PODS)["items"]
+        ]
 
     def await_rollout(self, image, replicas):
-        wait_until(lambda: self.running_pods(image) == [True] * replicas, ROLLOUT_TIMEOUT, f"the {image} pods do not run", 2)
+        wait_until(
+            lambda: self.running_pods(image) == [True] * replicas, ROLLOUT_TIMEOUT, f"the {image} pods do not run", 2
+        )
         self.checks.empty(f"{replicas} pods run the {image} image", [])
 
     def inventory(self):
         """Returns what no client changes during a move."""
-        keys = {key: revision for key, revision in stored(self.store, "/registry/", "create_revision").items()
-                if not f"/registry/{key}".startswith(WRITER_KEYS)}
+        keys = {
+            key: revision
+            for key, revision in stored(self.store, "/registry/", "create_revision").items()
+            if not f"/registry/{key}".startswith(WRITER_KEYS)
+        }
         items = [item for path in (PODS, WIDGETS) for item in self.plane.insist("GET", path)["items"]]
         return keys | {item["metadata"]["uid"]: item for item in items}
 
@@ -89,15 +127,21 @@ class Scenario:
             faults.await_more(watcher.events, WRITES_PER_STAGE, "the watch")
         last = self.plane.insist("POST", MAPS, {"metadata": {"generateName": "last"}, "data": {"n": "0"}})
         wait_until(lambda: watcher.position >= version_of(last), faults.TIMEOUT, "the watch is stuck", 0.2)
-        self.checks.empty(f"{name}: the watch misses no change without an error",
-                          watch_problems(outside_gaps(writer.acknowledged, watcher.gaps), watcher.events))
+        self.checks.empty(
+            f"{name}: the watch misses no change without an error",
+            watch_problems(outside_gaps(writer.acknowledged, watcher.gaps), watcher.events),
+        )
         versions = {key: version_of(item) for key, item in writer.objects.items()} | dict.fromkeys(writer.deleted)
-        self.checks.empty(f"{name}: no acknowledged write is lost",
-                          list_problems(writer.objects, writer.deleted, self.plane.server.list()["items"])
-                          + loss_problems(versions, stored(self.store, WRITER_KEYS, "mod_revision")))
+        self.checks.empty(
+            f"{name}: no acknowledged write is lost",
+            list_problems(writer.objects, writer.deleted, self.plane.server.list()["items"])
+            + loss_problems(versions, stored(self.store, WRITER_KEYS, "mod_revision")),
+        )
         self.checks.empty(f"{name}: no Kubernetes process exits", self.plane.exits())
-        print(f"NOTE  the longest pause between writes was {faults.longest_gap(writer.times[writes:]):.1f} s. "
-              f"Watch errors: {len(watcher.gaps) - gaps}")
+        print(
+            f"NOTE  the longest pause between writes was {faults.longest_gap(writer.times[writes:]):.1f} s. "
+            f"Watch errors: {len(watcher.gaps) - gaps}"
+        )
 
     def move(self, name, move):
         self.add_widgets()
@@ -130,7 +174,9 @@ def judge(store, directory, checks):
         scenario.plane.insist("POST", DEPLOYMENTS, deployment("old", REPLICAS))
         scenario.await_rollout("old", REPLICAS)
         scenario.move("move to Quorate", lambda: store.move_to_quorate(store.kill_etcd))
-        checks.empty("kubeadm's preflight accepts Quorate", kubeadm.preflight_problems(kubeadm.preflight(store, directory)))
+        checks.empty(
+            "kubeadm's preflight accepts Quorate", kubeadm.preflight_problems(kubeadm.preflight(store, directory))
+        )
         scenario.update_across_leader_kill()
         scenario.move("move back", store.move_to_etcd)
         scenario.plane.insist("PUT", f"{DEPLOYMENTS}/web", deployment("new", REPLICAS + 10))

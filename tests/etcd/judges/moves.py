@@ -15,14 +15,19 @@ from faults import TIMEOUT
 from processes import BIN
 
 REVISION_BUMP = 1_000_000_000
-QUORATE_FLAGS = {"--trusted-ca-file": "--etcd-tls-authority", "--cert-file": "--etcd-tls-certificate",
-                 "--key-file": "--etcd-tls-key"}
+QUORATE_FLAGS = {
+    "--trusted-ca-file": "--etcd-tls-authority",
+    "--cert-file": "--etcd-tls-certificate",
+    "--key-file": "--etcd-tls-key",
+}
 
 
 def run(*command, stdin="", **options):
     """Returns the standard output of a command that must succeed."""
     try:
-        done = subprocess.run(list(map(str, command)), input=stdin, capture_output=True, text=True, timeout=TIMEOUT, **options)
+        done = subprocess.run(
+            list(map(str, command)), input=stdin, capture_output=True, text=True, timeout=TIMEOUT, **options
+        )
     except subprocess.TimeoutExpired as error:
         raise ClusterError(str(error)) from None
     if done.returncode:
@@ -55,7 +60,9 @@ class EtcdMember(Node):
 
     @property
     def launcher(self):
-        return EtcdLauncher(self.data_dir, self.url, self.peer_url, name=f"e{self.id}", members=self.members, token=self.token)
+        return EtcdLauncher(
+            self.data_dir, self.url, self.peer_url, name=f"e{self.id}", members=self.members, token=self.token
+        )
 
     def command(self):
         return self.launcher.command(*self.flags)
@@ -69,8 +76,10 @@ class Store:
         self.cluster.serve_etcd()
         self.directory = self.cluster.directory / "etcd"
         self.directory.mkdir()
-        self.members = [EtcdMember(node.id, self.directory, (node.etcd_port, port, None), "", ())
-                        for node, port in zip(self.cluster, free_ports(3))]
+        self.members = [
+            EtcdMember(node.id, self.directory, (node.etcd_port, port, None), "", ())
+            for node, port in zip(self.cluster, free_ports(3))
+        ]
         for member in self.members:
             member.members = ",".join(f"e{other.id}={other.peer_url}" for other in self.members)
             self.cluster.at_stop.append(member.kill)
@@ -93,13 +102,31 @@ class Store:
             member.flags += as_flags(server | {"--client-cert-auth": "--trusted-ca-file" in server})
             node.flags += as_flags({QUORATE_FLAGS[flag]: path for flag, path in server.items()})
         self.cluster.secure()
-        self.cluster.operator = self.cluster.environment | tls_environment(self.cluster.certify("--clients", "root"), "root")
+        self.cluster.operator = self.cluster.environment | tls_environment(
+            self.cluster.certify("--clients", "root"), "root"
+        )
 
     def secure(self):
         """Uses TLS without client certificates, which suits passwords. Returns the certificate that clients must trust."""
         certificate, key = self.directory / "server.crt", self.directory / "server.key"
-        run("openssl", "req", "-x509", "-newkey", "rsa:2048", "-nodes", "-days", 2, "-subj", "/CN=etcd",
-            "-addext", "subjectAltName=IP:127.0.0.1", "-keyout", key, "-out", certificate)
+        run(
+            "openssl",
+            "req",
+            "-x509",
+            "-newkey",
+            "rsa:2048",
+            "-nodes",
+            "-days",
+            2,
+            "-subj",
+            "/CN=etcd",
+            "-addext",
+            "subjectAltName=IP:127.0.0.1",
+            "-keyout",
+            key,
+            "-out",
+            certificate,
+        )
         self.use_certificates({"--cert-file": certificate, "--key-file": key}, {"--cacert": certificate})
         return certificate
 
@@ -109,8 +136,15 @@ class Store:
         self.credentials["--user"] = f"root:{self.password}"
 
     def etcdctl_command(self, *words, url=None):
-        return ["etcdctl", "--endpoints", url or ",".join(self.urls), "--dial-timeout=30s", "--command-timeout=30s",
-                *as_flags(self.credentials), *words]
+        return [
+            "etcdctl",
+            "--endpoints",
+            url or ",".join(self.urls),
+            "--dial-timeout=30s",
+            "--command-timeout=30s",
+            *as_flags(self.credentials),
+            *words,
+        ]
 
     def etcdctl(self, *words, stdin="", url=None):
         return run(*self.etcdctl_command(*words, url=url), stdin=stdin)
@@ -138,6 +172,7 @@ class Store:
         def rose():
             remaining.append(self.ask("lease", "timetolive", f"{lease:x}")["ttl"])
             return remaining[-1] > min(remaining)
+
         wait_until(rose, TIMEOUT, lambda: f"lease {lease:x} is not renewed: its TTL is {remaining[-1]}", 0.3)
 
     def start_etcd(self):
@@ -149,6 +184,7 @@ class Store:
                 if not member.running:
                     raise ClusterError(f"etcd exited\n{member.log_tail()}")
             return subprocess.run(self.etcdctl_command("endpoint", "health"), capture_output=True).returncode == 0
+
         wait_until(healthy, TIMEOUT, "etcd is not healthy", 0.2)
 
     def status(self, member):
@@ -156,9 +192,11 @@ class Store:
 
     def etcd_roles(self):
         """Returns the leader and the followers."""
+
         def leads(member):
             status = self.status(member)
             return status.get("leader") == status["header"]["member_id"]
+
         leader = wait_until(lambda: next(filter(leads, self.members), None), TIMEOUT, "etcd has no leader")
         return leader, [member for member in self.members if member is not leader]
 
@@ -178,6 +216,7 @@ class Store:
         def settled():
             status = self.status(leader)
             return status["raftAppliedIndex"] == status["raftIndex"]
+
         wait_until(settled, TIMEOUT, "etcd's leader does not apply its log")
         return self.take_last_snapshot(leader)
 
@@ -209,7 +248,9 @@ class Store:
             node.start(bootstrap=True, backup=backup)
             time.sleep(stagger)
         self.cluster.wait_ready(TIMEOUT)
-        print(f"NOTE  the move to Quorate took {time.monotonic() - begun:.1f} s, of which etcd needed {stopping:.1f} s to stop")
+        print(
+            f"NOTE  the move to Quorate took {time.monotonic() - begun:.1f} s, of which etcd needed {stopping:.1f} s to stop"
+        )
 
     def abort_move(self, database):
         """Returns to etcd's own data. `database` is the snapshot that was converted, or the leader's database."""
@@ -218,8 +259,17 @@ class Store:
         for member in self.members:
             shutil.rmtree(member.data_dir)
             member.token = "aborted"
-            run("etcdutl", "snapshot", "restore", copy, "--skip-hash-check", *member.launcher.identity(),
-                "--bump-revision", self.abort_bump, "--mark-compacted")
+            run(
+                "etcdutl",
+                "snapshot",
+                "restore",
+                copy,
+                "--skip-hash-check",
+                *member.launcher.identity(),
+                "--bump-revision",
+                self.abort_bump,
+                "--mark-compacted",
+            )
         self.start_etcd()
 
     def move_to_etcd(self, bump=True):
@@ -231,7 +281,13 @@ class Store:
         for member in self.members:
             shutil.rmtree(member.data_dir)
             member.token = "restored"  # The term starts again, which clients may accept only with a new cluster ID.
-            run("etcdutl", "snapshot", "restore", snapshot, *member.launcher.identity(),
-                *(["--bump-revision", REVISION_BUMP, "--mark-compacted"] if bump else []))
+            run(
+                "etcdutl",
+                "snapshot",
+                "restore",
+                snapshot,
+                *member.launcher.identity(),
+                *(["--bump-revision", REVISION_BUMP, "--mark-compacted"] if bump else []),
+            )
         self.start_etcd()
         print(f"NOTE  the move back to etcd took {time.monotonic() - begun:.1f} s")

@@ -20,8 +20,12 @@ def start_store(store, directory):
     """Returns the variables that let Patroni connect, as a user without access to other keys."""
     authority, password = shutil.copy(store.secure(), directory), secrets.token_hex(8)
     store.start_etcd()
-    for words in ("role add patroni", f"role grant-permission patroni --prefix readwrite {PREFIX}",
-                  f"user add patroni:{password}", "user grant-role patroni patroni"):
+    for words in (
+        "role add patroni",
+        f"role grant-permission patroni --prefix readwrite {PREFIX}",
+        f"user add patroni:{password}",
+        "user grant-role patroni patroni",
+    ):
         store.etcdctl(*words.split())
     store.enable_auth()
     settings = {"PROTOCOL": "https", "CACERT": authority, "USERNAME": "patroni", "PASSWORD": password}
@@ -37,7 +41,9 @@ def leader_key(store):
 def reconfigure(store, ports, work_mem):
     """The members notice the change only through their watches."""
     config = json.loads(store.etcdctl("get", f"{PREFIX}config", "--print-value-only"))
-    store.etcdctl("put", f"{PREFIX}config", json.dumps(config | TIMING | {"postgresql": {"parameters": {"work_mem": work_mem}}}))
+    store.etcdctl(
+        "put", f"{PREFIX}config", json.dumps(config | TIMING | {"postgresql": {"parameters": {"work_mem": work_mem}}})
+    )
     for port in ports:
         await_output(port, "show work_mem", work_mem)
 
@@ -46,6 +52,7 @@ def await_longer_lease(store):
     def granted():
         key = leader_key(store)
         return key and store.ask("lease", "timetolive", f"{key[2]:x}")["granted-ttl"] == TIMING["ttl"] and key
+
     return wait_until(granted, faults.TIMEOUT, "the primary does not use the new TTL", 0.5)
 
 
@@ -57,7 +64,17 @@ def judge(store, directory, checks):
     samples = []
 
     def member(number, port):
-        command = ["env", *variables, faults.HERE / "serve_patroni.sh", directory, number, *free_ports(1), port, endpoints, SCOPE]
+        command = [
+            "env",
+            *variables,
+            faults.HERE / "serve_patroni.sh",
+            directory,
+            number,
+            *free_ports(1),
+            port,
+            endpoints,
+            SCOPE,
+        ]
         return faults.running(command, directory / f"p{number}.log")
 
     def sample():
@@ -72,8 +89,10 @@ def judge(store, directory, checks):
         reconfigure(store, ports, "5MB")
         original = await_longer_lease(store)
         with faults.repeating(sample, SAMPLE_PAUSE):
-            for name, move, work_mem in (("Quorate", lambda: store.move_to_quorate(store.hide_etcd), "6MB"),
-                                         ("etcd", store.move_to_etcd, "7MB")):
+            for name, move, work_mem in (
+                ("Quorate", lambda: store.move_to_quorate(store.hide_etcd), "6MB"),
+                ("etcd", store.move_to_etcd, "7MB"),
+            ):
                 move()
                 store.await_renewal(original[2])
                 reconfigure(store, ports, work_mem)
@@ -81,8 +100,11 @@ def judge(store, directory, checks):
                 faults.await_more(samples, 10, "the SQL client")
                 checks.equal(f"{name}: the primary keeps its leader key", original, leader_key(store))
                 checks.empty(f"{name}: only the primary has accepted writes, without a failure", role_problems(samples))
-        checks.equal("the timeline has not changed", "00000001",
-                     sql(primary, "select left(pg_walfile_name(pg_current_wal_lsn()), 8)"))
+        checks.equal(
+            "the timeline has not changed",
+            "00000001",
+            sql(primary, "select left(pg_walfile_name(pg_current_wal_lsn()), 8)"),
+        )
         await_output(replica, "select count(*) from t", str(sum(accepted for accepted, _ in samples)))
         first.terminate()
         await_output(replica, "insert into t values (-1)", "")

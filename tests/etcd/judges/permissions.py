@@ -55,7 +55,9 @@ def calls(root):
     with contextlib.suppress(GrpcError):
         root.call("LeaseRevoke", ID=lease)
     yield "Compact", "Compact", {"revision": root.call("Put", key="b").header.revision}
-    yield from ((method, method, {}) for method in ("Alarm", "HashKV", "Defragment", "Snapshot", "UserList", "RoleList"))
+    yield from (
+        (method, method, {}) for method in ("Alarm", "HashKV", "Defragment", "Snapshot", "UserList", "RoleList")
+    )
 
 
 def is_allowed(client, token, method, request):
@@ -76,8 +78,11 @@ def allowed_calls(store):
     with contextlib.closing(store.client()) as client:
         for user in GRANTS:
             token = {"token": client.call("Authenticate", name=user, password=user).token}
-            allowed |= {(label, user, str(request) if label != "Compact" else "") for label, method, request in calls(client)
-                        if is_allowed(client, token, method, request)}
+            allowed |= {
+                (label, user, str(request) if label != "Compact" else "")
+                for label, method, request in calls(client)
+                if is_allowed(client, token, method, request)
+            }
     return allowed
 
 
@@ -93,7 +98,9 @@ def judge(store, directory, checks):
     print(f"NOTE  etcd allows {len(in_etcd)} calls, and Quorate {len(in_quorate)}")
     for word, changed, listed in (("wider", in_quorate - in_etcd, WIDER), ("narrower", in_etcd - in_quorate, NARROWER)):
         checks.equal(f"only the listed permissions are {word}", listed, {label for label, _, _ in changed})
-    checks.empty("every user who may read sees a lease's TTL",
-                 set(GRANTS) - {"nobody"} - {user for label, user, _ in in_quorate if label == "LeaseTimeToLive"})
+    checks.empty(
+        "every user who may read sees a lease's TTL",
+        set(GRANTS) - {"nobody"} - {user for label, user, _ in in_quorate if label == "LeaseTimeToLive"},
+    )
     store.move_to_etcd()
     checks.empty("all decisions are etcd's again after the way back", sorted(allowed_calls(store) ^ in_etcd))

@@ -118,9 +118,20 @@ def too_late(*_):
 
 
 signal.signal(signal.SIGALRM, too_late)
-CHECKS = [etcd3_reads_writes_and_replaces, etcd3_watches, etcd3_leases_and_locks, etcd3_finds_the_leader,
-          etcd3gw_reads_writes_and_creates, etcd3gw_watches, etcd3gw_leases_and_locks, version_has_numbers_only, health,
-          json_has_numbers_as_strings_and_no_defaults, json_errors_have_code_and_text, json_watches_are_chunked_lines]
+CHECKS = [
+    etcd3_reads_writes_and_replaces,
+    etcd3_watches,
+    etcd3_leases_and_locks,
+    etcd3_finds_the_leader,
+    etcd3gw_reads_writes_and_creates,
+    etcd3gw_watches,
+    etcd3gw_leases_and_locks,
+    version_has_numbers_only,
+    health,
+    json_has_numbers_as_strings_and_no_defaults,
+    json_errors_have_code_and_text,
+    json_watches_are_chunked_lines,
+]
 wrong = 0
 for check in CHECKS:
     signal.alarm(15)

@@ -13,16 +13,20 @@ PROBES = [first + rest for first in "abcde" for rest in ("", "/x")]
 
 
 def random_key(rng):
-    return rng.choice([b"a/", b"b", b"\0", b"\xff" * 7, b"c" * 4000]) + bytes(rng.choices(b"\0x\xff", k=rng.randrange(5)))
+    return rng.choice([b"a/", b"b", b"\0", b"\xff" * 7, b"c" * 4000]) + bytes(
+        rng.choices(b"\0x\xff", k=rng.randrange(5))
+    )
 
 
 def write_keys(client, rng, count):
     """Returns the last revision that changed a key."""
-    leases = [client.call("LeaseGrant", ID=rng.choice([0, rng.randrange(1, 2**63)]), TTL=rng.randrange(3600, 10**9)).ID
-              for _ in range(8)]
+    leases = [
+        client.call("LeaseGrant", ID=rng.choice([0, rng.randrange(1, 2**63)]), TTL=rng.randrange(3600, 10**9)).ID
+        for _ in range(8)
+    ]
 
     def put(key):
-        size, = rng.choices([0, 20, 5000, 1_400_000], [50, 400, 50, 1])
+        (size,) = rng.choices([0, 20, 5000, 1_400_000], [50, 400, 50, 1])
         return {"key": key, "value": rng.randbytes(size), "lease": rng.choice([0, rng.choice(leases)])}
 
     for _ in range(count):
@@ -65,14 +69,20 @@ def is_allowed(client, token, operation, key):
 
 def read_state(store, client):
     leases = [client.call("LeaseTimeToLive", ID=lease.ID, keys=True) for lease in client.call("LeaseLeases").leases]
-    tokens = {user: client.call("Authenticate", name=user, password=password).token for user, password in PASSWORDS.items()}
+    tokens = {
+        user: client.call("Authenticate", name=user, password=password).token for user, password in PASSWORDS.items()
+    }
     return {
         "keys and revisions": {pair.key: pair for pair in client.call("Range", **ALL).kvs},
         "leases": {lease.ID: (lease.grantedTTL, sorted(lease.field("keys"))) for lease in leases},
         "users": {user: store.ask("user", "get", user).get("roles", []) for user in store.ask("user", "list")["users"]},
         "roles": {role: store.ask("role", "get", role).get("perm", []) for role in store.ask("role", "list")["roles"]},
-        "permissions": {(user, operation, key): is_allowed(client, token, operation, key) for user, token in tokens.items()
-                        for operation in ("request_range", "request_put") for key in PROBES},
+        "permissions": {
+            (user, operation, key): is_allowed(client, token, operation, key)
+            for user, token in tokens.items()
+            for operation in ("request_range", "request_put")
+            for key in PROBES
+        },
     }
 
 
@@ -82,14 +92,19 @@ def read_past(client, first, last):
     while not events or events[-1].kv.mod_revision < last:
         events += stream.receive().events
     stream.cancel()
-    return {"past events": dict(enumerate(events)),
-            "past states": {at: client.call("Range", **ALL, revision=at).kvs for at in range(first, last, 40)},
-            "cluster IDs": {"header": client.call("Range", key="last").header.cluster_id}}
+    return {
+        "past events": dict(enumerate(events)),
+        "past states": {at: client.call("Range", **ALL, revision=at).kvs for at in range(first, last, 40)},
+        "cluster IDs": {"header": client.call("Range", key="last").header.cluster_id},
+    }
 
 
 def differences(expected, seen):
-    return [f"{name!r:.60}: expected {expected.get(name)!r:.200}, saw {seen.get(name)!r:.200}"
-            for name in expected | seen if expected.get(name) != seen.get(name)]
+    return [
+        f"{name!r:.60}: expected {expected.get(name)!r:.200}, saw {seen.get(name)!r:.200}"
+        for name in expected | seen
+        if expected.get(name) != seen.get(name)
+    ]
 
 
 def compare(checks, where, expected, seen):
@@ -122,4 +137,6 @@ def judge(store, directory, checks):
         compare(checks, "back in etcd", state, read_state(store, client))
         client.call("Put", key="last")
         part = "keys and revisions"
-        checks.equal("the comparison detects a rewritten key", 1, len(differences(state[part], read_state(store, client)[part])))
+        checks.equal(
+            "the comparison detects a rewritten key", 1, len(differences(state[part], read_state(store, client)[part]))
+        )

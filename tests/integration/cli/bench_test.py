@@ -22,8 +22,21 @@ class Workloads(unittest.TestCase):
         self.cluster.wait_ready()
 
     def bench(self, workload, *flags):
-        _, out, _ = self.cluster.quorate("--json", "bench", "--workload", workload, "--keys", 200, "--clients", 4,
-                                         "--duration", "200ms", "--warmup", "0s", *flags)
+        _, out, _ = self.cluster.quorate(
+            "--json",
+            "bench",
+            "--workload",
+            workload,
+            "--keys",
+            200,
+            "--clients",
+            4,
+            "--duration",
+            "200ms",
+            "--warmup",
+            "0s",
+            *flags,
+        )
         return json.loads(out)
 
     def test_workloads_succeed_on_the_keys_that_they_load(self):
@@ -65,9 +78,15 @@ class EtcdApi(unittest.TestCase):
 
     def test_each_target_is_a_ratio_to_etcd(self):
         row = EtcdPuts(None, print)
-        row.figures = {"all nodes": {"quorate": [{"ops_per_sec": 50, "server_cpu_us": 6}],
-                                     "etcd": [{"ops_per_sec": 10, "server_cpu_us": 10}]}}
-        self.assertEqual([verdict.what for verdict in row.verdicts() if verdict.missed], ["all nodes: server CPU / etcd"])
+        row.figures = {
+            "all nodes": {
+                "quorate": [{"ops_per_sec": 50, "server_cpu_us": 6}],
+                "etcd": [{"ops_per_sec": 10, "server_cpu_us": 10}],
+            }
+        }
+        self.assertEqual(
+            [verdict.what for verdict in row.verdicts() if verdict.missed], ["all nodes: server CPU / etcd"]
+        )
 
 
 def missed_targets(row_type, figures):
@@ -105,10 +124,16 @@ class Counts(unittest.TestCase):
 class KubernetesLoad(unittest.TestCase):
     def missed(self, throughput=350, saturated_events=9, etcd_served=50, **latencies):
         equal = {"offered_per_sec": 50, "ops_per_sec": 50, "p99_us": 9, "event_p99_us": 9}
-        return missed_targets(Kubernetes, {
-            SATURATED: {"quorate": [{"ops_per_sec": throughput, "event_p99_us": saturated_events}],
-                        "etcd": [{"ops_per_sec": 100, "event_p99_us": 9}]},
-            EQUAL_RATE: {"quorate": [equal | latencies], "etcd": [equal | {"ops_per_sec": etcd_served}]}})
+        return missed_targets(
+            Kubernetes,
+            {
+                SATURATED: {
+                    "quorate": [{"ops_per_sec": throughput, "event_p99_us": saturated_events}],
+                    "etcd": [{"ops_per_sec": 100, "event_p99_us": 9}],
+                },
+                EQUAL_RATE: {"quorate": [equal | latencies], "etcd": [equal | {"ops_per_sec": etcd_served}]},
+            },
+        )
 
     def test_each_target_can_be_missed(self):
         self.assertEqual(self.missed(), [])
@@ -132,8 +157,17 @@ class KubernetesLoad(unittest.TestCase):
 
 class SustainedOverwrites(unittest.TestCase):
     def test_each_target_can_be_missed(self):
-        met = {"written_per_byte": 4, "disk_per_byte": 2.5, "peak_resident_mib": 1024, "server_cpu_us": 9, "list_seconds": 9,
-               "gets_per_sec": 15, "ops_per_sec": 12, "cold_list_seconds": 9, "cold_delete_seconds": 9}
+        met = {
+            "written_per_byte": 4,
+            "disk_per_byte": 2.5,
+            "peak_resident_mib": 1024,
+            "server_cpu_us": 9,
+            "list_seconds": 9,
+            "gets_per_sec": 15,
+            "ops_per_sec": 12,
+            "cold_list_seconds": 9,
+            "cold_delete_seconds": 9,
+        }
         etcd = [met | {"gets_per_sec": 10, "ops_per_sec": 10}]
         self.assertEqual(missed_targets(Overwrites, {"small": {"quorate": [met], "etcd": etcd}}), [])
         for figure, value in met.items():
@@ -143,8 +177,10 @@ class SustainedOverwrites(unittest.TestCase):
 
 class Volume(unittest.TestCase):
     def setUp(self):
-        self.sizes = {size: {step: {"seconds": seconds, "bytes": count, "peak_resident_mib": 1024} for step in STEPS}
-                      for size, seconds, count in (("small", 1, 1e9), ("large", 15, 1e10))}
+        self.sizes = {
+            size: {step: {"seconds": seconds, "bytes": count, "peak_resident_mib": 1024} for step in STEPS}
+            for size, seconds, count in (("small", 1, 1e9), ("large", 15, 1e10))
+        }
 
     def test_time_per_byte_may_grow_by_half(self):
         self.sizes["large"]["list"]["seconds"] = 16
@@ -167,8 +203,12 @@ class Volume(unittest.TestCase):
 class Soak(unittest.TestCase):
     def missed(self, disk, ops_per_sec=100, peak_mib=60):
         row = HistorySoak(None, print)
-        row.figures = {"ops_per_sec": ops_per_sec, "offered_per_sec": 100, "peak_resident_mib": peak_mib,
-                       "samples": [{"disk_mib": size, "resident_mib": 50, "history_mib": 5} for size in disk]}
+        row.figures = {
+            "ops_per_sec": ops_per_sec,
+            "offered_per_sec": 100,
+            "peak_resident_mib": peak_mib,
+            "samples": [{"disk_mib": size, "resident_mib": 50, "history_mib": 5} for size in disk],
+        }
         return [verdict.what.split()[0] for verdict in row.verdicts() if verdict.missed]
 
     def test_a_sawtooth_levels_off_and_steady_growth_does_not(self):

@@ -51,8 +51,15 @@ class LinkTest(unittest.TestCase):
         source, path = self.cluster.directory / "stdin", self.cluster.directory / "stdout"
         source.write_bytes(stdin)
         with source.open("rb") as given, path.open("wb") as output:
-            done = subprocess.run(self.command(*arguments, ids=ids), stdin=given, stdout=output, stderr=subprocess.PIPE,
-                                  env=self.environment, timeout=120, check=False)
+            done = subprocess.run(
+                self.command(*arguments, ids=ids),
+                stdin=given,
+                stdout=output,
+                stderr=subprocess.PIPE,
+                env=self.environment,
+                timeout=120,
+                check=False,
+            )
         self.assertEqual(done.returncode, code, done.stderr.decode())
         return path.read_bytes() if code == OK else done.stderr
 
@@ -65,8 +72,9 @@ class LinkTest(unittest.TestCase):
         """Returns the process, and the file with its output."""
         path = self.cluster.directory / f"output{time.monotonic_ns()}"
         with path.open("wb") as output:
-            process = subprocess.Popen(self.command(*arguments),
-                                       stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=self.environment)
+            process = subprocess.Popen(
+                self.command(*arguments), stdin=subprocess.DEVNULL, stdout=output, stderr=output, env=self.environment
+            )
         self.addCleanup(process.wait)
         self.addCleanup(process.kill)
         return process, path
@@ -78,10 +86,12 @@ class LinkTest(unittest.TestCase):
 
     def during_upload(self, tunnel, action):
         """Acts while the first large record crosses a tunnel of 10 Mbit/s, which takes 0.8 s."""
+
         def act():
             wait_until(lambda: tunnel.up.offered > LARGE // 2, 60, "the record was not sent")
             time.sleep(0.3)
             action()
+
         self.after(0, act)
 
 
@@ -148,7 +158,9 @@ class SlowLinks(LinkTest):
     def test_a_repeatable_write_is_sent_once(self):
         self.start()
         tunnel = self.tunnel()
-        self.expect(OK, *tunnel.flags, "--deadline", "12s", "put", "k", "-", "--idempotency-key", "once", stdin=b"v" * LARGE)
+        self.expect(
+            OK, *tunnel.flags, "--deadline", "12s", "put", "k", "-", "--idempotency-key", "once", stdin=b"v" * LARGE
+        )
         self.assertLess(tunnel.up.offered, 1.1 * LARGE)
 
     def test_an_import_leaves_room_on_narrow_links_between_members(self):
@@ -185,8 +197,18 @@ class SlowLinks(LinkTest):
         self.start(network="proxy")
         leader = self.cluster.leader().id
         self.after(0.6, lambda: self.cluster.network.partition([leader], set(self.cluster.nodes) - {leader}))
-        self.expect(OK, *self.tunnel(10).flags, "--deadline", "10s", "put", "k", "-", "--idempotency-key", "once",
-                    stdin=b"v" * LARGE)
+        self.expect(
+            OK,
+            *self.tunnel(10).flags,
+            "--deadline",
+            "10s",
+            "put",
+            "k",
+            "-",
+            "--idempotency-key",
+            "once",
+            stdin=b"v" * LARGE,
+        )
 
     def test_an_interrupted_import_does_not_wait_for_its_transfer(self):
         self.start(1)

@@ -28,7 +28,9 @@ class CommandFiles(ClusterTest):
             whole = self.expect(OK, "export", "--format", form)
             self.assertNotIn("truncated", self.error_of(OK, "import", "--dry-run", "-", stdin=whole))
             for cut in range(2, 9):
-                self.assertIn(b"truncated", self.quorate("import", "--dry-run", "-", stdin=whole[:-cut])[2], (form, cut))
+                self.assertIn(
+                    b"truncated", self.quorate("import", "--dry-run", "-", stdin=whole[:-cut])[2], (form, cut)
+                )
 
     def test_another_warning_does_not_hide_the_truncation(self):
         self.assertRegex(self.json("import", "-", stdin=b'a\t"1"\nb\t2')["warning"], "quotes.*truncated")

@@ -21,8 +21,10 @@ echo $$ >$1.pid
 while [ -e worker ] && [ ! -e finish ]; do sleep 0.1 & wait $!; done
 """
 WORKERS = ("background", "session", "orphan", "foreground")
-SCRIPT = ("echo $$ >shell.pid; sh worker background & setsid sh worker session & (setsid sh worker orphan &);"
-          "sh worker foreground; true")
+SCRIPT = (
+    "echo $$ >shell.pid; sh worker background & setsid sh worker session & (setsid sh worker orphan &);"
+    "sh worker foreground; true"
+)
 
 
 def status_of(pid, field):
@@ -36,9 +38,22 @@ class Job:
         self.directory = Path(test.enterContext(tempfile.TemporaryDirectory()))
         (self.directory / "worker").write_text(WORKER)
         self.keyboard, device = (test.enterContext(open(end, "wb", buffering=0)) for end in os.openpty())
-        command = ["setsid", *(["--ctty"] if terminal else []), "env", "--default-signal", *prefix,
-                   BIN / "quorate", "--endpoints", test.cluster.endpoints(), "--deadline", "30s", *arguments]
-        self.process = subprocess.Popen(command, cwd=self.directory, stdin=device, stdout=subprocess.DEVNULL, stderr=stderr)
+        command = [
+            "setsid",
+            *(["--ctty"] if terminal else []),
+            "env",
+            "--default-signal",
+            *prefix,
+            BIN / "quorate",
+            "--endpoints",
+            test.cluster.endpoints(),
+            "--deadline",
+            "30s",
+            *arguments,
+        ]
+        self.process = subprocess.Popen(
+            command, cwd=self.directory, stdin=device, stdout=subprocess.DEVNULL, stderr=stderr
+        )
         test.addCleanup(self.process.wait)
         test.addCleanup(self.process.kill)
 
@@ -93,7 +108,9 @@ class Descendants(ClusterTest):
         self.expect(NOT_FOUND, "get", self.key)
 
     def test_each_signal_reaches_each_worker_once_even_if_it_is_stopped(self):
-        for number, terminal in itertools.product((signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT), (False, True)):
+        for number, terminal in itertools.product(
+            (signal.SIGINT, signal.SIGTERM, signal.SIGHUP, signal.SIGQUIT), (False, True)
+        ):
             with self.subTest(signal=number, terminal=terminal):
                 job = self.hold(terminal=terminal)
                 os.kill(job.pid("orphan"), signal.SIGSTOP)
@@ -102,8 +119,10 @@ class Descendants(ClusterTest):
 
     def test_no_catchable_signal_leaves_workers_running(self):
         others = {signal.Signals[f"SIG{name}"] for name in "KILL STOP TSTP TTIN TTOU CONT CHLD URG WINCH".split()}
-        without_sanitizer_handlers = [f"{name}={os.environ.get(name, '')}:handle_segv=0:handle_sigbus=0:handle_sigfpe=0"
-                                      for name in ("ASAN_OPTIONS", "TSAN_OPTIONS", "UBSAN_OPTIONS")]
+        without_sanitizer_handlers = [
+            f"{name}={os.environ.get(name, '')}:handle_segv=0:handle_sigbus=0:handle_sigfpe=0"
+            for name in ("ASAN_OPTIONS", "TSAN_OPTIONS", "UBSAN_OPTIONS")
+        ]
         for number, command in zip(signal.valid_signals() - others, itertools.cycle(("lock", "elect"))):
             with self.subTest(signal=number):
                 job = self.hold(command, prefix=without_sanitizer_handlers)
@@ -112,7 +131,11 @@ class Descendants(ClusterTest):
 
     def test_the_workers_are_suspended_and_resumed_with_the_holder(self):
         # The kernel discards SIGTSTP for the process group of a session leader.
-        as_job = [sys.executable, "-c", "import subprocess, sys; sys.exit(subprocess.call(sys.argv[1:], process_group=0))"]
+        as_job = [
+            sys.executable,
+            "-c",
+            "import subprocess, sys; sys.exit(subprocess.call(sys.argv[1:], process_group=0))",
+        ]
         for terminal in (False, True):
             job = self.hold(terminal=terminal, prefix=as_job)
             holder = int(status_of(job.pid("shell"), "PPid"))
@@ -132,7 +155,11 @@ class Descendants(ClusterTest):
         self.assert_holds_until_finished(job, ("TERM", "TERM", "TERM", "INT"))
 
     def test_a_script_does_not_continue_after_ctrl_c(self):
-        job = Job(self, ["lock", next(self.keys), "--", "bash", "-c", "echo $$ >shell.pid; sh worker first; true"], terminal=True)
+        job = Job(
+            self,
+            ["lock", next(self.keys), "--", "bash", "-c", "echo $$ >shell.pid; sh worker first; true"],
+            terminal=True,
+        )
         job.pid("first")
         job.keyboard.write(b"\x03")
         wait_until(lambda: not job.running(["shell"]), PATIENCE, "the script still runs")

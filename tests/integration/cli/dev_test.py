@@ -25,19 +25,37 @@ class WithDevNode(unittest.TestCase):
         self.temporary = self.directory / "tmp"
         self.temporary.mkdir()
         self.endpoint, peer, http = (f"127.0.0.1:{port}" for port in free_ports(3))
-        self.command = [BIN / "quorated", "--dev", "--client-addr", self.endpoint, "--peer-addr", peer, "--http-addr", http]
+        self.command = [
+            BIN / "quorated",
+            "--dev",
+            "--client-addr",
+            self.endpoint,
+            "--peer-addr",
+            peer,
+            "--http-addr",
+            http,
+        ]
         self.environment = {**os.environ, "TMPDIR": str(self.temporary), "QUORATE_ENDPOINTS": self.endpoint}
 
     def start(self):
-        node = self.enterContext(subprocess.Popen(self.command, env=self.environment, stdout=subprocess.PIPE,
-                                                  stderr=subprocess.DEVNULL, text=True))
+        node = self.enterContext(
+            subprocess.Popen(
+                self.command, env=self.environment, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True
+            )
+        )
         self.addCleanup(node.terminate)
         self.assertIn("The data is not kept", node.stdout.readline())
         self.assertIn(f"quorate --endpoints {self.endpoint} put", node.stdout.readline())
         return node
 
     def quorate(self, line, code=OK, **more):
-        more = {"stdout": subprocess.PIPE, "stderr": subprocess.PIPE, "env": self.environment, "cwd": self.directory, **more}
+        more = {
+            "stdout": subprocess.PIPE,
+            "stderr": subprocess.PIPE,
+            "env": self.environment,
+            "cwd": self.directory,
+            **more,
+        }
         done = subprocess.run([BIN / "quorate", *shlex.split(line)], text=True, timeout=30, check=False, **more)
         self.assertEqual(done.returncode, code, f"{line}: {done.stdout}{done.stderr}")
         return done
@@ -45,8 +63,14 @@ class WithDevNode(unittest.TestCase):
 
 class DevMode(WithDevNode):
     def refusal(self, code, *flags, **variables):
-        done = subprocess.run([*self.command, *flags], env=self.environment | variables, capture_output=True, text=True,
-                              timeout=30, check=False)
+        done = subprocess.run(
+            [*self.command, *flags],
+            env=self.environment | variables,
+            capture_output=True,
+            text=True,
+            timeout=30,
+            check=False,
+        )
         self.assertEqual(done.returncode, code, done.stderr)
         return done.stderr
 
@@ -80,12 +104,28 @@ class DevMode(WithDevNode):
 class Habits(WithDevNode):
     def test_foreign_commands_point_to_ours(self):
         for line, ours in {
-            "expire k 10": "touch", "SETEX k 10 v": "--ttl", "lease grant 10": "10s", "snapshot save x.db": "backup",
-            "get k --rev 5": "as-of", "put k v EX 10": "--ttl", "put -cas k v": "--expect-index", "put k": "stdin",
-            "kv delete k": "del?", "del -recurse app/": "--prefix", "del a b": "txn", "get app/ --prefix": "scan",
-            "get k -w json": "--json", "watch k --rev 5": "--from", "user add anna": "set?", "endpoint health": "status",
-            "-h localhost get k": "--endpoints", "get -http-addr=localhost:1 k": "--endpoints", "del --prefx a": "--prefix?",
-            "watch k --prefix --rev=5": "--from", "watch k --prefix --rev 5": "--from", "lease timetolive 1": "show?",
+            "expire k 10": "touch",
+            "SETEX k 10 v": "--ttl",
+            "lease grant 10": "10s",
+            "snapshot save x.db": "backup",
+            "get k --rev 5": "as-of",
+            "put k v EX 10": "--ttl",
+            "put -cas k v": "--expect-index",
+            "put k": "stdin",
+            "kv delete k": "del?",
+            "del -recurse app/": "--prefix",
+            "del a b": "txn",
+            "get app/ --prefix": "scan",
+            "get k -w json": "--json",
+            "watch k --rev 5": "--from",
+            "user add anna": "set?",
+            "endpoint health": "status",
+            "-h localhost get k": "--endpoints",
+            "get -http-addr=localhost:1 k": "--endpoints",
+            "del --prefx a": "--prefix?",
+            "watch k --prefix --rev=5": "--from",
+            "watch k --prefix --rev 5": "--from",
+            "lease timetolive 1": "show?",
             "compact 5": "history compact",
         }.items():
             with self.subTest(line):
@@ -93,7 +133,12 @@ class Habits(WithDevNode):
 
     def test_prefix_after_the_key(self):
         self.start()
-        for line in ("del app/ --prefix", "del app/ --prefix --yes", "del --step 5 --prefix --yes app/", "del --prefix -- app/"):
+        for line in (
+            "del app/ --prefix",
+            "del app/ --prefix --yes",
+            "del --step 5 --prefix --yes app/",
+            "del --prefix -- app/",
+        ):
             self.quorate("put app/a 1")
             self.quorate("put other 2")
             self.assertEqual(self.quorate("scan app/ --prefix --keys-only").stdout, "app/a\n")
@@ -149,9 +194,24 @@ class Output(WithDevNode):
 
     def test_request_ids_of_successful_requests(self):
         self.start()
-        for line in ("put k 1", "get k", "get k k", "incr k", "touch k 1h", "scan", "scan --count", "status", "member list",
-                     "freeze off", "whoami", "snapshot", "backup --force b", "verify", "session revoke --all",
-                     "watch --from 1 --limit 1"):
+        for line in (
+            "put k 1",
+            "get k",
+            "get k k",
+            "incr k",
+            "touch k 1h",
+            "scan",
+            "scan --count",
+            "status",
+            "member list",
+            "freeze off",
+            "whoami",
+            "snapshot",
+            "backup --force b",
+            "verify",
+            "session revoke --all",
+            "watch --from 1 --limit 1",
+        ):
             with self.subTest(line):
                 self.assertRegex(self.quorate(f"-v {line}").stderr, r"(?m)^request \w+-\w+ \(")
                 self.assertRegex(json.loads(self.quorate(f"--json {line}").stdout)["request_id"], r"^\w+-\w+$")
@@ -172,11 +232,29 @@ class Output(WithDevNode):
     def test_inclusive_comparisons(self):
         self.start()
         index = json.loads(self.quorate("--json put k 10").stdout)["index"]
-        true = ["number k >= 10", "number k <= 10", f"number k >= {-2**63}", f"number k <= {2**63 - 1}", "value k >= 10",
-                "value k <= 10", "value k >= ''", f"index k >= {index}", f"index k <= {index}", "index none >= 0",
-                f"index k <= {2**64 - 1}"]
-        false = ["number k >= 11", "number k <= 9", "value k >= 10a", "value k <= 1", "value none <= z", "value none >= ''",
-                 f"index k >= {index + 1}", f"index k <= {index - 1}"]
+        true = [
+            "number k >= 10",
+            "number k <= 10",
+            f"number k >= {-2**63}",
+            f"number k <= {2**63 - 1}",
+            "value k >= 10",
+            "value k <= 10",
+            "value k >= ''",
+            f"index k >= {index}",
+            f"index k <= {index}",
+            "index none >= 0",
+            f"index k <= {2**64 - 1}",
+        ]
+        false = [
+            "number k >= 11",
+            "number k <= 9",
+            "value k >= 10a",
+            "value k <= 1",
+            "value none <= z",
+            "value none >= ''",
+            f"index k >= {index + 1}",
+            f"index k <= {index - 1}",
+        ]
         for condition in true + false:
             self.quorate("txn -", OK if condition in true else COMPARE_FAILED, input=f"if\n{condition}\nthen\nget k\n")
 

@@ -51,9 +51,9 @@ MEANINGS = {
         "quorate user set": "limits",
         "quorate watch": "exec",
         "quorated": "config cluster data-dir join recover-alone hold-feature-version client-addr advertise-client-addr "
-                    "peer-addr peer-route http-allowed-hosts http-api-route etcd-addr advertise-etcd-addr etcd-version "
-                    "etcd-tls-certificate etcd-tls-key etcd-tls-authority zone tls-authority tls-ca tls-certificate "
-                    "tls-key log-file otlp-endpoint",
+        "peer-addr peer-route http-allowed-hosts http-api-route etcd-addr advertise-etcd-addr etcd-version "
+        "etcd-tls-certificate etcd-tls-key etcd-tls-authority zone tls-authority tls-ca tls-certificate "
+        "tls-key log-file otlp-endpoint",
         "quorate-workload": "control endpoints history tls-authority tls-ca tls-certificate tls-key tls-name user",
     },
     "the option is not set, with a warning": {"quorated": "restore"},
@@ -83,8 +83,15 @@ MEANINGS = {
 
 def run(command, *arguments):
     program, *words = command.split()
-    return subprocess.run([BIN / program, *words, *arguments], stdin=subprocess.DEVNULL, capture_output=True, text=True,
-                          timeout=60, env={}, check=False)
+    return subprocess.run(
+        [BIN / program, *words, *arguments],
+        stdin=subprocess.DEVNULL,
+        capture_output=True,
+        text=True,
+        timeout=60,
+        env={},
+        check=False,
+    )
 
 
 def options_of(command):
@@ -105,20 +112,34 @@ class EmptyValues(unittest.TestCase):
         done = run(command, f"{name}=", "--unknown-first", "--unknown-second")
         self.assertNotEqual(done.returncode, 0, f"{command} {name}=")
         rejected = any(f"{alias}: " in done.stderr for alias in aliases)
-        took_next_word = "--unknown-first" in done.stderr if rejected else \
-            "--unknown-second" in done.stderr and "--unknown-first" not in done.stderr
+        took_next_word = (
+            "--unknown-first" in done.stderr
+            if rejected
+            else "--unknown-second" in done.stderr and "--unknown-first" not in done.stderr
+        )
         self.assertFalse(took_next_word, f"{command} {name}=: {done.stderr}")
         return rejected
 
     def test_every_option_rejects_an_empty_value_or_is_in_the_table(self):
-        accepted = [f"{command} {name}" for program in PROGRAMS for command, names in options_of(program)
-                    for name in names if not self.rejects(command, name, names)]
-        listed = [f"{command} --{name}" for commands in MEANINGS.values() for command, names in commands.items()
-                  for name in names.split()]
+        accepted = [
+            f"{command} {name}"
+            for program in PROGRAMS
+            for command, names in options_of(program)
+            for name in names
+            if not self.rejects(command, name, names)
+        ]
+        listed = [
+            f"{command} --{name}"
+            for commands in MEANINGS.values()
+            for command, names in commands.items()
+            for name in names.split()
+        ]
         self.assertCountEqual(accepted, listed)
 
     def test_an_empty_restore_causes_a_warning(self):
-        node = "quorated --print-config --id 1 --cluster 1=127.0.0.1:1 --client-addr 127.0.0.1:2 --data-dir d --bootstrap"
+        node = (
+            "quorated --print-config --id 1 --cluster 1=127.0.0.1:1 --client-addr 127.0.0.1:2 --data-dir d --bootstrap"
+        )
         self.assertEqual(run(node).stderr, "")
         for words in (("--restore", ""), ("--restore=",)):
             done = run(node, *words)

@@ -39,17 +39,25 @@ def every_form() -> Iterator[str]:
     """Tries each form of call during the outage that follows its first write."""
     if not is_lost(partial(first_response, "Put", key="k", value=LARGE)):
         return
-    calls: dict[str, Callable[[], object]] = {method: partial(first_response, method) for method in (
-        "Range RangeStream DeleteRange Txn Compact LeaseGrant LeaseRevoke LeaseKeepAlive LeaseTimeToLive LeaseLeases "
-        "Lock Unlock Campaign Proclaim Leader Observe Resign").split()}
+    calls: dict[str, Callable[[], object]] = {
+        method: partial(first_response, method)
+        for method in (
+            "Range RangeStream DeleteRange Txn Compact LeaseGrant LeaseRevoke LeaseKeepAlive LeaseTimeToLive LeaseLeases "
+            "Lock Unlock Campaign Proclaim Leader Observe Resign"
+        ).split()
+    }
     post = JsonClient(ENDPOINTS[0]).request
-    calls |= {"watch": partial(first_response, "Watch", create_request={"key": "k"}),
-              "nested": partial(first_response, "Txn", success=[{"request_txn": {"success": [{"request_put": {"key": "k"}}]}}]),
-              "chunked": partial(post, "kv/put", iter([b'{"key":', b'"aw=="}'])),
-              "query": partial(post, "/v3beta/kv/put?a=b", {"key": "aw"}),
-              "series": partial(post, "lease/keepalive", '{"ID":1} {"ID":2}'),
-              "blank": partial(post, "lease/leases"),
-              "http2": partial(json_over_http2, "/v3/kv/put", b'{"key":"aw=="}')}
+    calls |= {
+        "watch": partial(first_response, "Watch", create_request={"key": "k"}),
+        "nested": partial(
+            first_response, "Txn", success=[{"request_txn": {"success": [{"request_put": {"key": "k"}}]}}]
+        ),
+        "chunked": partial(post, "kv/put", iter([b'{"key":', b'"aw=="}'])),
+        "query": partial(post, "/v3beta/kv/put?a=b", {"key": "aw"}),
+        "series": partial(post, "lease/keepalive", '{"ID":1} {"ID":2}'),
+        "blank": partial(post, "lease/leases"),
+        "http2": partial(json_over_http2, "/v3/kv/put", b'{"key":"aw=="}'),
+    }
     yield f"escaped: {[name for name, call in calls.items() if not is_lost(call)]}"
 
 

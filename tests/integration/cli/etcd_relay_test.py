@@ -15,7 +15,18 @@ class EtcdRelay(unittest.TestCase):
     def effects(self, program, faults, *flags):
         """Returns what the program saw in any run. Its own assertions must hold in all of them."""
         with tempfile.NamedTemporaryFile("r") as file:
-            command = [BIN / "quorate", "test", "--faults", faults, *flags, "--", sys.executable, PROGRAMS, program, file.name]
+            command = [
+                BIN / "quorate",
+                "test",
+                "--faults",
+                faults,
+                *flags,
+                "--",
+                sys.executable,
+                PROGRAMS,
+                program,
+                file.name,
+            ]
             done = subprocess.run(command, capture_output=True, text=True, timeout=400)
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
             return set(file.read().splitlines())
@@ -24,7 +35,9 @@ class EtcdRelay(unittest.TestCase):
         self.assertEqual(self.effects("every_form", "outage", "--seeds", "1"), {"escaped: []"})
 
     def test_only_weak_reads_are_stale_and_their_headers_agree(self):
-        self.assertEqual(self.effects("stale_reads", "stale", "--seeds", "4"), {"json", "compare", "stream", "eventual"})
+        self.assertEqual(
+            self.effects("stale_reads", "stale", "--seeds", "4"), {"json", "compare", "stream", "eventual"}
+        )
 
     def test_a_slow_call_is_overtaken_on_its_connection(self):
         self.assertEqual(self.effects("two_calls", "slow", "--seeds", "2"), {"overtaken"})
@@ -37,7 +50,9 @@ class EtcdRelay(unittest.TestCase):
         self.assertEqual(self.effects("two_watches", "delayed-watch", "--seeds", "2"), {"x1 first", "y1 first"})
 
     def test_a_pause_ends_one_lease_of_a_stream(self):
-        self.assertLessEqual({"holder and waiter", "holder", "waiter"}, self.effects("two_leases", "pause", "--budget", "40s"))
+        self.assertLessEqual(
+            {"holder and waiter", "holder", "waiter"}, self.effects("two_leases", "pause", "--budget", "40s")
+        )
 
 
 if __name__ == "__main__":

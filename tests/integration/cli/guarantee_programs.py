@@ -53,7 +53,10 @@ def etcd_put(key):
 
 
 def etcd_list(node, is_weak):
-    return {item.key.decode() for item in GrpcClient(ETCD[node]).call("Range", key="k", range_end="l", serializable=is_weak).kvs}
+    return {
+        item.key.decode()
+        for item in GrpcClient(ETCD[node]).call("Range", key="k", range_end="l", serializable=is_weak).kvs
+    }
 
 
 def growing_set(put, list_keys):
@@ -88,6 +91,8 @@ def http_watch():
 
 
 if __name__ == "__main__":
-    {"http": lambda: growing_set(http_put, http_list),
-     "etcd": lambda: growing_set(etcd_put, etcd_list),
-     "watch": lambda: retry(http_watch)}[sys.argv[1]]()
+    {
+        "http": lambda: growing_set(http_put, http_list),
+        "etcd": lambda: growing_set(etcd_put, etcd_list),
+        "watch": lambda: retry(http_watch),
+    }[sys.argv[1]]()

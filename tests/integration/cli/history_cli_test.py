@@ -30,15 +30,20 @@ class CommandLineTest(ClusterTest):
 
 class VersionComparisons(CommandLineTest):
     def warns(self, comparison):
-        code, out, err = self.quorate("txn", "-", stdin=f"then\ntxn\nif\nversion {comparison}\nthen\nput x 1\nend\n".encode())
+        code, out, err = self.quorate(
+            "txn", "-", stdin=f"then\ntxn\nif\nversion {comparison}\nthen\nput x 1\nend\n".encode()
+        )
         self.assertEqual((code, out), (OK, b""), err)
         return b"has version 1" in err
 
     def test_a_warning_names_keys_without_history(self):
-        self.assertEqual([self.warns(f"a/1 {test}") for test in ("= 1", "< 3", "= 0", ">= 1")], [True, True, False, False])
+        self.assertEqual(
+            [self.warns(f"a/1 {test}") for test in ("= 1", "< 3", "= 0", ">= 1")], [True, True, False, False]
+        )
         self.expect(OK, "history", "on", "--prefix", "a/", "--yes")
-        self.assertEqual([self.warns(f"{keys} = 1") for keys in ("b", "--from a/", "a/1", "--prefix a/")],
-                         [True, True, False, False])
+        self.assertEqual(
+            [self.warns(f"{keys} = 1") for keys in ("b", "--from a/", "a/1", "--prefix a/")], [True, True, False, False]
+        )
 
 
 class Switching(CommandLineTest):
@@ -95,22 +100,30 @@ class WithHistory(CommandLineTest):
             self.assertEqual(self.text(*command, *past), "h/past/a\t1\nh/past/b\t2", command)
         self.assertEqual(self.text("scan", "h/past/", "--count", "--read", f"as-of:{first}"), "1")
         got = self.json("get", "h/past/a", "--read", f"as-of:{first}")
-        self.assertEqual([got[name] for name in ("value", "basis", "applied_index", "age_ms", "version", "create_revision")],
-                         ["1", "as-of", first, None, 1, first])
-        self.assertIn("as of that index (the node has applied", self.error_of(NOT_FOUND, "get", "h/past/c", "-v", *past))
+        self.assertEqual(
+            [got[name] for name in ("value", "basis", "applied_index", "age_ms", "version", "create_revision")],
+            ["1", "as-of", first, None, 1, first],
+        )
+        self.assertIn(
+            "as of that index (the node has applied", self.error_of(NOT_FOUND, "get", "h/past/c", "-v", *past)
+        )
 
     def test_versions_and_watches_agree(self):
-        first, second, third = (self.json(*words)["index"] for words in
-                                (("put", "h/v", "1"), ("put", "h/v", "2"), ("del", "h/v")))
+        first, second, third = (
+            self.json(*words)["index"] for words in (("put", "h/v", "1"), ("put", "h/v", "2"), ("del", "h/v"))
+        )
         self.assertEqual(self.text("history", "show", "h/v"), f"{first}\tput\t1\t1\n{second}\tput\t2\t2\n{third}\tdel")
-        self.assertEqual([one["index"] for one in self.lines("history", "show", "h/v", "--after", first, "--limit", 1)], [second])
+        self.assertEqual(
+            [one["index"] for one in self.lines("history", "show", "h/v", "--after", first, "--limit", 1)], [second]
+        )
         self.error_of(NOT_FOUND, "history", "show", "h/never")
         self.assertIn("history on", self.error_of(USAGE, "history", "show", "outside"))
         watch = ("watch", "h/v", "--from", first, "--limit", 2, "--previous")
         self.assertEqual(self.text(*watch), f"{second}\tput\th/v\t2\t1\n{third}\tdel\th/v\t2")
         put, _ = self.lines(*watch)
-        self.assertEqual([put[name] for name in ("version", "create_revision", "previous", "previous_index")],
-                         [2, first, "1", first])
+        self.assertEqual(
+            [put[name] for name in ("version", "create_revision", "previous", "previous_index")], [2, first, "1", first]
+        )
 
     def test_range_transactions(self):
         made = json.loads(self.txn("then\n put h/j/b 1\n put h/j/a 2\n put h/j/c 3", "--json"))
@@ -133,7 +146,9 @@ class WithHistory(CommandLineTest):
             """
         done = json.loads(self.txn(script, "--json"))
         read, nested = done["results"]
-        self.assertEqual(([item["key"] for item in read["items"]], read["count"], read["more"]), (["h/j/c", "h/j/a"], 3, True))
+        self.assertEqual(
+            ([item["key"] for item in read["items"]], read["count"], read["more"]), (["h/j/c", "h/j/a"], 3, True)
+        )
         self.assertFalse(nested["succeeded"])
         self.assertEqual([item["value"] for item in nested["results"][0]["previous_items"]], ["1", "3"])
         self.assertEqual(self.txn(script, code=COMPARE_FAILED), "1\nh/j/a\nh/j/b\nh/j/c")
@@ -154,7 +169,9 @@ class WithHistory(CommandLineTest):
         self.expect(OK, "cas", "leased/b", "2", "--expect-absent", "--lease", hex(int(lease)))
         self.txn(f"then\n put leased/c 3 --lease {lease}\n incr count")
         self.assertEqual({item["lease"] for item in self.lines("scan", "leased/")}, {lease})
-        self.assertEqual(self.json("lease", "show", lease, "--keys")["keys"], [{"key": f"leased/{key}"} for key in "abc"])
+        self.assertEqual(
+            self.json("lease", "show", lease, "--keys")["keys"], [{"key": f"leased/{key}"} for key in "abc"]
+        )
         self.assertIn(f"{lease}\t1h\t", self.text("lease", "list"))
         self.assertIn("3 keys were attached to a lease", self.error_of(OK, "export", "leased/"))
         self.assertEqual(self.text("export", "leased/", "--omit-attached"), "")
@@ -188,9 +205,31 @@ class WithHistory(CommandLineTest):
                 self.assertTrue(self.expect(OK, "get", f"{form}/large") == byte * size)
 
     def test_bench_reads_a_snapshot_under_a_prefix(self):
-        result = self.json("bench", "--workload", "ycsb-a", "--prefix", "h/bench/", "--snapshot", "--keys", 10, "--clients", 2,
-                           "--connections", 1, "--rate", 500, "--duration", "100ms", "--warmup", "0s", "--deadline", "20s")
-        self.assertEqual((result["errors"], result["not_found"], list(result["freshness"]["by_basis"])), (0, 0, ["as-of"]))
+        result = self.json(
+            "bench",
+            "--workload",
+            "ycsb-a",
+            "--prefix",
+            "h/bench/",
+            "--snapshot",
+            "--keys",
+            10,
+            "--clients",
+            2,
+            "--connections",
+            1,
+            "--rate",
+            500,
+            "--duration",
+            "100ms",
+            "--warmup",
+            "0s",
+            "--deadline",
+            "20s",
+        )
+        self.assertEqual(
+            (result["errors"], result["not_found"], list(result["freshness"]["by_basis"])), (0, 0, ["as-of"])
+        )
         self.assertEqual(self.text("scan", "h/bench/user", "--count"), "10")
 
 
@@ -210,13 +249,18 @@ class Failover(CommandLineTest):
         serving.kill()
         rest, err = scan.communicate(timeout=60)
         self.assertEqual(scan.returncode, OK, err)
-        self.assertEqual([first["key"], *(json.loads(line)["key"] for line in rest.splitlines())],
-                         [f"k{n:03}" for n in range(200)])
+        self.assertEqual(
+            [first["key"], *(json.loads(line)["key"] for line in rest.splitlines())], [f"k{n:03}" for n in range(200)]
+        )
 
     def node_with_a_scan(self):
         for node in self.cluster:
             for line in node.http("/metrics")[1].splitlines():
-                if line.startswith("quorate_request_duration_seconds_count") and '"scan' in line and not line.endswith(" 0"):
+                if (
+                    line.startswith("quorate_request_duration_seconds_count")
+                    and '"scan' in line
+                    and not line.endswith(" 0")
+                ):
                     return node
         return None
 

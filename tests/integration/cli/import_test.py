@@ -51,8 +51,10 @@ class ImportAndExport(ClusterTest):
         self.assertIsNone(self.json(*words, stdin=b"a\t1\n")["warning"])
 
     def test_keys_with_an_etcd_lease_can_be_omitted(self):
-        dump = b'{"header":{},"kvs":[{"key":"YQ==","mod_revision":2,"value":"MQ=="},' \
-               b'{"key":"Yg==","mod_revision":3,"value":"Mg==","lease":7587869753115428870}],"count":2}'
+        dump = (
+            b'{"header":{},"kvs":[{"key":"YQ==","mod_revision":2,"value":"MQ=="},'
+            b'{"key":"Yg==","mod_revision":3,"value":"Mg==","lease":7587869753115428870}],"count":2}'
+        )
         summary = self.json("import", "--prefix", "leased/", "--omit-attached", "-", stdin=dump)
         self.assertEqual(summary["not_carried_over"], ["1 record had a lease, and will not be imported"])
         self.assertEqual(self.expect(OK, "scan", "leased/"), b"leased/a\t1\n")
@@ -64,8 +66,10 @@ class ImportAndExport(ClusterTest):
         summary = self.json("import", "-", stdin="\n".join(map(json.dumps, records)).encode())
         self.assertEqual(summary["written"], len(records))
         stored = map(json.loads, self.expect(OK, "export", "batch/", "--format", "jsonl").splitlines())
-        self.assertEqual({one["key"]: (one["value"], "ttl_ms" in one) for one in stored},
-                         {one["key"]: (one["value"], one["ttl_ms"] > 0) for one in records})
+        self.assertEqual(
+            {one["key"]: (one["value"], "ttl_ms" in one) for one in stored},
+            {one["key"]: (one["value"], one["ttl_ms"] > 0) for one in records},
+        )
 
     def test_dropped_ttls_are_counted(self):
         self.expect(OK, "put", "ttl/a", "1", "--ttl", "1h")
@@ -76,7 +80,9 @@ class ImportAndExport(ClusterTest):
 
     def export_under_lock(self, *arguments):
         export = [str(BIN / "quorate"), "--endpoints", self.cluster.endpoints(), "export", *arguments]
-        done = subprocess.run([*export[:3], "lock", "held/job", "--", *export], capture_output=True, timeout=60, check=True)
+        done = subprocess.run(
+            [*export[:3], "lock", "held/job", "--", *export], capture_output=True, timeout=60, check=True
+        )
         return done.stdout, done.stderr
 
     def test_a_held_lock_is_counted_and_can_be_omitted(self):

@@ -40,8 +40,15 @@ class LocalCluster(unittest.TestCase):
 
     def command(self, words, status=0, checkout=None, **variables):
         checkout = checkout or self.checkout
-        done = subprocess.run([checkout / "run", *words.split()], stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
-                              env={**os.environ, "QUORATE_DEADLINE": "30s", **variables}, text=True, timeout=120, check=False)
+        done = subprocess.run(
+            [checkout / "run", *words.split()],
+            stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT,
+            env={**os.environ, "QUORATE_DEADLINE": "30s", **variables},
+            text=True,
+            timeout=120,
+            check=False,
+        )
         for file in checkout.glob(".quorate/*.pid"):
             self.addCleanup(self.kill_node, int(file.read_text()))
         self.assertEqual(done.returncode, status, done.stdout)
@@ -93,7 +100,9 @@ class LocalCluster(unittest.TestCase):
     def test_a_node_that_was_started_by_hand_keeps_running_with_its_data(self):
         arguments = [word for word in arguments_of(self.start()) if word != "--bootstrap"]
         self.command("stop")
-        node = self.enterContext(subprocess.Popen(arguments, cwd=self.checkout, stdout=subprocess.PIPE, stderr=subprocess.STDOUT))
+        node = self.enterContext(
+            subprocess.Popen(arguments, cwd=self.checkout, stdout=subprocess.PIPE, stderr=subprocess.STDOUT)
+        )
         self.addCleanup(node.kill)
         self.assertTrue(any(b" serving " in line for line in node.stdout))
         self.assertIn(f"pid {node.pid} ", self.command("stop --wipe", 1))

@@ -39,7 +39,9 @@ class ThreeNodes(ClusterTest):
             self.assertEqual(self.expect(OK, "get", "colour", "--read", level, "--node", leader.id).strip(), b"green")
 
     def test_a_program_reads_its_write(self):
-        done = subprocess.run([BIN / "example_hello", self.cluster.endpoints()], capture_output=True, text=True, timeout=60)
+        done = subprocess.run(
+            [BIN / "example_hello", self.cluster.endpoints()], capture_output=True, text=True, timeout=60
+        )
         self.assertEqual(done.returncode, 0, done.stderr)
         self.assertRegex(done.stdout, r"strong  : world, index \d+")
 
@@ -48,8 +50,11 @@ class PartitionTest(unittest.TestCase):
     def test_a_register_stays_linearizable(self):
         words = "test -w register -n isolate-leader --time 5 --rate 200 --seed 1 --timeout 5s --network proxy".split()
         with tempfile.TemporaryDirectory() as out:
-            done = subprocess.run([sys.executable, ROOT / "jepsen/run", *words, "--out", out, *["--simulate"] * can_simulate()],
-                                  capture_output=True, text=True)
+            done = subprocess.run(
+                [sys.executable, ROOT / "jepsen/run", *words, "--out", out, *["--simulate"] * can_simulate()],
+                capture_output=True,
+                text=True,
+            )
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
             history = [json.loads(line) for line in Path(out, "history.jsonl").read_text().splitlines()]
             self.assertTrue(Path(out, "report.html").is_file())

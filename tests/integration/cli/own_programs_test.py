@@ -8,12 +8,26 @@ import unittest
 from processes import ROOT
 from program_trials import FAILED, PASSED, ProgramTest, run
 
-DEFAULT_FAULTS = {"stale", "lost-reply", "lost-request", "late", "pause", "delayed-watch", "broken-watch",
-                  "slow", "failed-read", "outage", "broken-twice", "compacted"}
+DEFAULT_FAULTS = {
+    "stale",
+    "lost-reply",
+    "lost-request",
+    "late",
+    "pause",
+    "delayed-watch",
+    "broken-watch",
+    "slow",
+    "failed-read",
+    "outage",
+    "broken-twice",
+    "compacted",
+}
 WITH_DEFAULT_FAULTS = ("--faults", ",".join(sorted(DEFAULT_FAULTS)))
-HARD_SHAPES = set("""stale/back stale/long stale/unmet failed-read/error failed-read/cut lost-reply/error lost-request/error
+HARD_SHAPES = set(
+    """stale/back stale/long stale/unmet failed-read/error failed-read/cut lost-reply/error lost-request/error
                      late/last late/between delayed-watch/long broken-watch/cut compacted/long late-expiry pause/long
-                     slow/long slow/reply slow/long-reply outage/before outage/no-leader""".split())
+                     slow/long slow/reply slow/long-reply outage/before outage/no-leader""".split()
+)
 WORKLOADS = ("mixed", "append", "idempotent", "bank", "lock", "watch", "expiry")
 
 EXAMPLES = {path.stem: f"example_{path.stem}" for path in sorted(ROOT.glob("examples/*.cc"))}
@@ -21,22 +35,32 @@ EXAMPLES["over_http"] = f"{sys.executable} {ROOT}/examples/over_http.py"
 # A full search of each of these takes 60 runs or more.
 LONG_EXAMPLES = ("bank_transfer", "coroutine_pipeline", "election", "job_queue", "lock_with_fencing", "over_http")
 # What a run that did not give up must print. The other examples check themselves. hello prints the errors of its reads.
-EXPECTED = {"hello": "eventual: (world|[A-Z_]{4})", "coroutine_pipeline": "0 failed, counter 1000", "sla": "got 42",
-            "follow_configuration": "current value: blue", "job_queue": "12 added, 12 completed, 0 pending",
-            "sessions_across_processes": "reader: 3 apples", "over_http": "9 left"}
+EXPECTED = {
+    "hello": "eventual: (world|[A-Z_]{4})",
+    "coroutine_pipeline": "0 failed, counter 1000",
+    "sla": "got 42",
+    "follow_configuration": "current value: blue",
+    "job_queue": "12 added, 12 completed, 0 pending",
+    "sessions_across_processes": "reader: 3 apples",
+    "over_http": "9 left",
+}
 
 
 def example(name: str) -> str:
     """Most examples give up after any lost write, which must not make the test inconclusive."""
-    return (f'said=$({EXAMPLES[name]}); code=$?; echo "$said"; expected="{EXPECTED.get(name, ".*")}";'
-            '[[ $code = 75 || ($code = 0 && $said =~ $expected) ]]')
+    return (
+        f'said=$({EXAMPLES[name]}); code=$?; echo "$said"; expected="{EXPECTED.get(name, ".*")}";'
+        "[[ $code = 75 || ($code = 0 && $said =~ $expected) ]]"
+    )
 
 
 def with_contended_lease(script: str) -> str:
     """Fails if the lease ends early. The expiry workload's own keys have plain TTLs, for which no pause waits."""
-    return ("lease=$(quorate lease grant 8s) && quorate put leader a --lease $lease || exit 75;"
-            f"quorate cas leader b --expect-absent --ttl 8s; {script} || exit;"
-            "quorate lease show $lease; [[ $? != 3 || $SECONDS -ge 8 ]] || { echo the lease ended early; exit 1; }")
+    return (
+        "lease=$(quorate lease grant 8s) && quorate put leader a --lease $lease || exit 75;"
+        f"quorate cas leader b --expect-absent --ttl 8s; {script} || exit;"
+        "quorate lease show $lease; [[ $? != 3 || $SECONDS -ge 8 ]] || { echo the lease ended early; exit 1; }"
+    )
 
 
 class WorkloadTest(ProgramTest):
@@ -44,17 +68,21 @@ class WorkloadTest(ProgramTest):
         """A workload exits with 70 if its setup fails. The history must say that faults were active throughout."""
         fault = json.dumps({"fault": "calls", "id": 1, "at": 0, "nodes": [1]})
         history = f"{self.enterContext(tempfile.TemporaryDirectory())}/history.jsonl"
-        script = (f"rm -f {history}; quorate-workload --workload {name} --endpoints $QUORATE_ENDPOINTS --history {history} "
-                  f"--time 1s --clients 4 --rate 200 || exit $(($? == 70 ? 75 : 1));"
-                  f"echo '{fault}' >>{history}; quorate-check {history}")
+        script = (
+            f"rm -f {history}; quorate-workload --workload {name} --endpoints $QUORATE_ENDPOINTS --history {history} "
+            f"--time 1s --clients 4 --rate 200 || exit $(($? == 70 ? 75 : 1));"
+            f"echo '{fault}' >>{history}; quorate-check {history}"
+        )
         return with_contended_lease(script) if name == "expiry" else script
 
 
 class Legality(WorkloadTest):
     def test_our_checkers_accept_the_faults(self) -> None:
         """Seeds take turns to favour each kind of fault that applies."""
-        verdicts = [self.verdict(PASSED, self.workload(name), "--seeds", "12" if name == "watch" else "8", *WITH_DEFAULT_FAULTS)
-                    for name in WORKLOADS]
+        verdicts = [
+            self.verdict(PASSED, self.workload(name), "--seeds", "12" if name == "watch" else "8", *WITH_DEFAULT_FAULTS)
+            for name in WORKLOADS
+        ]
         self.assertEqual({kind for verdict in verdicts for kind in verdict["faults"]}, DEFAULT_FAULTS)
 
     def test_our_checkers_accept_the_hard_shapes(self) -> None:
@@ -98,11 +126,15 @@ class Advice(ProgramTest):
             self.verdict(PASSED, f"manual-patterns {pattern}", "--seeds", "8")
 
     def test_the_patterns_for_scripts(self) -> None:
-        for retry in ("until quorate incr n --idempotency-key order-$n; do :; done",
-                      'until curl -fsX PATCH -H "Idempotency-Key: order-$n" "$QUORATE_HTTP/v1/keys/n?incr=1"; do :; done',
-                      'until quorate cas n $n --expect-value $((n - 1)); [[ $? = [04] ]]; do :; done'):
-            script = (f"until quorate cas n 0 --expect-absent; [[ $? = [04] ]]; do :; done; for n in 1 2 3; do {retry}; done;"
-                      'sleep 0.3; [ "$(quorate get n)" = 3 ]')
+        for retry in (
+            "until quorate incr n --idempotency-key order-$n; do :; done",
+            'until curl -fsX PATCH -H "Idempotency-Key: order-$n" "$QUORATE_HTTP/v1/keys/n?incr=1"; do :; done',
+            "until quorate cas n $n --expect-value $((n - 1)); [[ $? = [04] ]]; do :; done",
+        ):
+            script = (
+                f"until quorate cas n 0 --expect-absent; [[ $? = [04] ]]; do :; done; for n in 1 2 3; do {retry}; done;"
+                'sleep 0.3; [ "$(quorate get n)" = 3 ]'
+            )
             self.verdict(PASSED, script, "--seeds", "6")
 
 

@@ -15,20 +15,26 @@ UNFENCED = """for _ in 1 2; do quorate lock l --ttl %s -- sh -c 'quorate append 
 class Seeds(ProgramTest):
     def test_a_failure_is_shrunk_explained_and_replayed(self) -> None:
         script = 'for n in 1 2 3; do until quorate incr n; do :; done; done; [ "$(quorate get n)" = 3 ]'
-        done = run("quorate", "test", "--seeds", "20", "--faults", "lost-reply,lost-request", "--", "bash", "-c", script)
+        done = run(
+            "quorate", "test", "--seeds", "20", "--faults", "lost-reply,lost-request", "--", "bash", "-c", script
+        )
         self.assertEqual(done.returncode, FAILED, done.stdout + done.stderr)
         self.assertRegex(done.stdout, r"(?s)FAILED with 1 fault .*lost-reply.*idempotency key")
         replayed = run(*shlex.split(done.stdout.partition("\nReplay: ")[2].splitlines()[0]))
         self.assertEqual(replayed.returncode, FAILED, replayed.stdout + replayed.stderr)
 
     def test_reading_before_a_retry_needs_a_late_write(self) -> None:
-        script = ('quorate put n 0 --idempotency-key 0; until quorate incr n || [ "$(quorate get n)" != 0 ]; do :; done;'
-                  'sleep 1; [ "$(quorate get n)" = 1 ]')
+        script = (
+            'quorate put n 0 --idempotency-key 0; until quorate incr n || [ "$(quorate get n)" != 0 ]; do :; done;'
+            'sleep 1; [ "$(quorate get n)" = 1 ]'
+        )
         self.assertEqual(self.faults_of_failure(script, "--seeds", "20"), ["late"])
 
     def test_a_stale_http_read(self) -> None:
-        script = ('curl -fsX PUT -d v --retry 9 --retry-all-errors $QUORATE_HTTP/v1/keys/k &&'
-                  'curl -f "$QUORATE_HTTP/v1/keys/k?read=eventual"')
+        script = (
+            "curl -fsX PUT -d v --retry 9 --retry-all-errors $QUORATE_HTTP/v1/keys/k &&"
+            'curl -f "$QUORATE_HTTP/v1/keys/k?read=eventual"'
+        )
         self.assertEqual(self.faults_of_failure(script, "--seeds", "20"), ["stale"])
 
     def test_a_holder_that_does_not_fence_its_write(self) -> None:
@@ -40,7 +46,7 @@ class Sites(ProgramTest):
     def test_the_race_of_the_guide(self) -> None:
         guide = (ROOT / "docs/guides/testing-applications.md").read_text("utf-8")
         script = re.findall(r"(?s)```sh\n(.*?)```", guide)[0]
-        failure, = self.verdict(FAILED, script)["failures"]
+        (failure,) = self.verdict(FAILED, script)["failures"]
         self.assertIn(f"FAILED with 1 fault ({failure['sites'][0]})", guide)
         self.assertIn(failure["output"].splitlines()[-1], guide)
         self.passes_with_full_coverage(script.replace("put seat $1", "cas seat $1 --expect-absent"))
@@ -56,27 +62,35 @@ class Sites(ProgramTest):
         self.assertIn("\n  charged twice\n", run(*shlex.split(verdict["failure"]["replay"])).stdout)
 
     def test_a_failed_read_is_not_an_absent_key(self) -> None:
-        script = 'curl -fs $QUORATE_HTTP/v1/keys/owner || quorate del volume; quorate get volume; [ $? != 3 ]'
+        script = "curl -fs $QUORATE_HTTP/v1/keys/owner || quorate del volume; quorate get volume; [ $? != 3 ]"
         flags = ("--setup", "quorate put owner a && quorate put volume data", "--faults", "failed-read")
         self.assertEqual(self.faults_of_failure(script, *flags), ["failed-read"])
 
     def test_an_outage_outlasts_the_retries(self) -> None:
-        script = ('for _ in 1 2 3; do curl -fsX PUT -d paid $QUORATE_HTTP/v1/keys/order && exit; done;'
-                  'sleep 2; ! quorate get order')
+        script = (
+            "for _ in 1 2 3; do curl -fsX PUT -d paid $QUORATE_HTTP/v1/keys/order && exit; done;"
+            "sleep 2; ! quorate get order"
+        )
         self.assertEqual(self.faults_of_failure(script, "--faults", "lost-reply,outage"), ["outage"])
 
     def test_a_pause_waits_for_an_uncontended_lease_and_is_no_hang(self) -> None:
-        script = ('quorate put service here --lease $(quorate lease grant 5s); quorate put k v;'
-                  'quorate get service || { echo "$SECONDS"; exit 1; }')
+        script = (
+            "quorate put service here --lease $(quorate lease grant 5s); quorate put k v;"
+            'quorate get service || { echo "$SECONDS"; exit 1; }'
+        )
         failure = self.verdict(FAILED, script, "--faults", "pause", "--timeout", "4s")["failure"]
         self.assertEqual((faults_of(failure), failure["hung"]), (["pause"], False))
         self.assertGreaterEqual(int(failure["output"].split()[-1]), 5)
 
     def test_a_long_ttl_is_named_as_untested(self) -> None:
-        script = "for _ in 1 2; do quorate cas marker x --expect-absent --ttl 1h; done; quorate put k v; quorate get marker"
+        script = (
+            "for _ in 1 2; do quorate cas marker x --expect-absent --ttl 1h; done; quorate put k v; quorate get marker"
+        )
         for faults in ("pause,revoked", "pause/long"):
             verdict = self.verdict(INCONCLUSIVE, script, "--faults", faults)
-            self.assertEqual(verdict["coverage"]["left"], [{"fault": "pause", "site": "marker", "reason": "long_lease"}])
+            self.assertEqual(
+                verdict["coverage"]["left"], [{"fault": "pause", "site": "marker", "reason": "long_lease"}]
+            )
 
     def test_an_omitted_crash_names_the_missing_flag(self) -> None:
         for flags, missing in (((), "--restartable"), (("--restartable",), "--faults")):

@@ -15,20 +15,35 @@ class Shapes(ProgramTest):
         """`script` has a bug that is found with `shape`, and its replay must fail too."""
         family = shape.partition("/")[0]
         if family != shape:
-            mild = run("quorate", "test", "--faults", family, "--shapes", "mild", "--budget", "10s", *flags,
-                       "--", "bash", "-c", script)
+            mild = run(
+                "quorate",
+                "test",
+                "--faults",
+                family,
+                "--shapes",
+                "mild",
+                "--budget",
+                "10s",
+                *flags,
+                "--",
+                "bash",
+                "-c",
+                script,
+            )
             self.assertIn(f" {shape}", mild.stdout.partition("Only with --shapes all:")[2], mild.stdout)
             self.assertNotIn("FAIL", mild.stdout)
         failure = self.verdict(FAILED, script, "--faults", shape, *flags)["failure"]
-        fault, = [call["fault"] for call in failure["calls"] if call["fault"]]
+        (fault,) = [call["fault"] for call in failure["calls"] if call["fault"]]
         self.assertEqual((fault["kind"], fault["shape"], failure["hung"]), (family, shape, False))
         self.assertTrue(fault["effect"])
         self.assertEqual(run(*shlex.split(failure["replay"])).returncode, FAILED)
         return failure
 
     def test_a_write_arrives_after_the_last_one(self):
-        script = ("for n in 1 2 3 4 5 6; do until quorate put k $n; do :; done; quorate get k; sleep 0.1; done;"
-                  '[ "$(quorate get k)" != 1 ]')
+        script = (
+            "for n in 1 2 3 4 5 6; do until quorate put k $n; do :; done; quorate get k; sleep 0.1; done;"
+            '[ "$(quorate get k)" != 1 ]'
+        )
         self.needs("late/last", script)
 
     def test_a_write_arrives_between_two_reads(self):
@@ -46,8 +61,12 @@ class Shapes(ProgramTest):
         self.verdict(FAILED, script, "--faults", "stale/back")
 
     def test_a_node_lags_for_many_reads(self):
-        self.verdict(FAILED, "quorate put k v; for _ in 1 2 3; do quorate get k --read eventual && exit; done",
-                     "--faults", "stale/long")
+        self.verdict(
+            FAILED,
+            "quorate put k v; for _ in 1 2 3; do quorate get k --read eventual && exit; done",
+            "--faults",
+            "stale/long",
+        )
 
     def test_a_bound_is_missed_only_on_request(self):
         script = "quorate put k v; sleep 1; quorate get k --read bounded:100ms --on-unmet "
@@ -90,12 +109,19 @@ class Shapes(ProgramTest):
         self.verdict(PASSED, script % 4.3, "--faults", "late-expiry")
 
     def test_late_expiry_rejects_no_slow_write(self):
-        self.verdict(PASSED, f"quorate put k v --ttl 1s && curl -fsX PUT {KEYS}/other",
-                     "--replay", "late-expiry:1.0@put:k,slow:1.0@PUT:other")
+        self.verdict(
+            PASSED,
+            f"quorate put k v --ttl 1s && curl -fsX PUT {KEYS}/other",
+            "--replay",
+            "late-expiry:1.0@put:k,slow:1.0@PUT:other",
+        )
 
     def test_the_past_is_compacted_before_a_read(self):
-        self.needs("compacted-read", "token=$(quorate history token); quorate put k1 new; quorate get k1 --read as-of:$token",
-                   *TWO_KEYS)
+        self.needs(
+            "compacted-read",
+            "token=$(quorate history token); quorate put k1 new; quorate get k1 --read as-of:$token",
+            *TWO_KEYS,
+        )
 
 
 if __name__ == "__main__":

@@ -59,40 +59,50 @@ class Traces(ProgramTest):
             self.assertIn(part, trace)
 
     def test_native(self):
-        self.shows(NATIVE,
-                   "txn if number(n) < 5 then put j/1 'one', put j/2 'two', del old, incr n 2 else get n",
-                   "-> ok [ok, ok, was absent, now '2']",
-                   "txn if count(j/*) > 9 then del j/* else get j/* (limit 1)",
-                   "-> condition false [1 key: j/1='one' (count 2, more follow)]",
-                   "scan j/* -> 2 keys: j/1='one', j/2='two'",
-                   "start watch j/* after index 2",
-                   "2 changes: put j/1='one', put j/2='two'")
+        self.shows(
+            NATIVE,
+            "txn if number(n) < 5 then put j/1 'one', put j/2 'two', del old, incr n 2 else get n",
+            "-> ok [ok, ok, was absent, now '2']",
+            "txn if count(j/*) > 9 then del j/* else get j/* (limit 1)",
+            "-> condition false [1 key: j/1='one' (count 2, more follow)]",
+            "scan j/* -> 2 keys: j/1='one', j/2='two'",
+            "start watch j/* after index 2",
+            "2 changes: put j/1='one', put j/2='two'",
+        )
 
     def test_http(self):
-        self.shows(HTTP,
-                   r"""txn if number(n) < 5 then put j/1 'one', put j/2 't"\x1b' else del old -> 200 ok""",
-                   "GET j/* -> 200 2 keys: j/1='one', j/2=",
-                   "start watch j/* after index 2",
-                   "2 changes: put j/1='one', put j/2=",
-                   "PUT j/1 'new' (ttl=1h, If-None-Match: *) -> 412 COMPARE_FAILED")
+        self.shows(
+            HTTP,
+            r"""txn if number(n) < 5 then put j/1 'one', put j/2 't"\x1b' else del old -> 200 ok""",
+            "GET j/* -> 200 2 keys: j/1='one', j/2=",
+            "start watch j/* after index 2",
+            "2 changes: put j/1='one', put j/2=",
+            "PUT j/1 'new' (ttl=1h, If-None-Match: *) -> 412 COMPARE_FAILED",
+        )
 
     def test_grpc(self):
-        self.shows(shlex.join([sys.executable, "-c", ETCD]),
-                   "Txn if version(n) = 0 then put j/0 'v0', put j/1 'v1', ",
-                   " more else del j/* -> ok",
-                   "Range j/* (limit 2) -> 2 keys: j/0='v0', j/1='v1' (count 100, more follow)",
-                   "start Watch j/* from revision 2",
-                   "100 changes: put j/0='v0', put j/1='v1', ",
-                   "Put k '' (lease 7) -> error 5 (etcdserver: requested lease not found)")
+        self.shows(
+            shlex.join([sys.executable, "-c", ETCD]),
+            "Txn if version(n) = 0 then put j/0 'v0', put j/1 'v1', ",
+            " more else del j/* -> ok",
+            "Range j/* (limit 2) -> 2 keys: j/0='v0', j/1='v1' (count 100, more follow)",
+            "start Watch j/* from revision 2",
+            "100 changes: put j/0='v0', put j/1='v1', ",
+            "Put k '' (lease 7) -> error 5 (etcdserver: requested lease not found)",
+        )
 
     def test_etcd_json(self):
         self.shows(ETCD_JSON, "Watch [a, z) -> 2 changes: put a='1', put b=''", "LeaseKeepAlive ID 7 -> TTL 0")
 
     def test_a_lost_reply_is_marked_and_only_an_unsafe_retry_gets_a_hint(self):
-        for call, key, site in (("quorate incr n", "--idempotency-key once", "incr:n"),
-                                ("curl -fX PATCH $QUORATE_HTTP/v1/keys/n?incr=1", "-H 'Idempotency-Key: once'", "PATCH:n")):
+        for call, key, site in (
+            ("quorate incr n", "--idempotency-key once", "incr:n"),
+            ("curl -fX PATCH $QUORATE_HTTP/v1/keys/n?incr=1", "-H 'Idempotency-Key: once'", "PATCH:n"),
+        ):
             for flag in ("", key):
-                verdict = self.verdict(FAILED, f"until {call} {flag}; do :; done; exit 1", "--replay", f"lost-reply:1.0@{site}")
+                verdict = self.verdict(
+                    FAILED, f"until {call} {flag}; do :; done; exit 1", "--replay", f"lost-reply:1.0@{site}"
+                )
                 first = verdict["failure"]["calls"][0]
                 self.assertRegex(first["result"], "^NOT RECEIVED: .*(now '1'|number=1)")
                 self.assertIn("The node executed #1", first["fault"]["effect"])

@@ -34,10 +34,14 @@ class Salvage(ClusterTest):
 
     def salvage(self, expected: dict[str, bytes], *arguments: object, **options: Any) -> Any:
         """Checks that exactly one block is missing, and returns the summary."""
-        code, out, error = self.quorate("--json", "export", "--skip-damaged", "--format", "jsonl", *arguments, **options)
+        code, out, error = self.quorate(
+            "--json", "export", "--skip-damaged", "--format", "jsonl", *arguments, **options
+        )
         self.assertEqual(code, INCOMPLETE, error)
-        saved = {record["key"]: record["value"].encode() if "value" in record else base64.b64decode(record["value_base64"])
-                 for record in map(json.loads, out.splitlines())}
+        saved = {
+            record["key"]: record["value"].encode() if "value" in record else base64.b64decode(record["value_base64"])
+            for record in map(json.loads, out.splitlines())
+        }
         self.assertTrue(saved.items() <= expected.items())
         summary = json.loads(error)
         (lost,) = summary["lost_ranges"]
@@ -85,7 +89,9 @@ class Salvage(ClusterTest):
         self.assertEqual(self.expect(OK, "export", "--skip-damaged", "k/0").count(b"\n"), 1000)
 
         stop_applying(self.cluster)
-        self.assertRegex(self.error_of(INCOMPLETE, "export", "--skip-damaged"), r"(?s)after k/124\d through k/125.*omits [1-9]")
+        self.assertRegex(
+            self.error_of(INCOMPLETE, "export", "--skip-damaged"), r"(?s)after k/124\d through k/125.*omits [1-9]"
+        )
         self.restart(1)
         stop_applying(self.cluster)
         summary = self.salvage(expected)

@@ -16,7 +16,11 @@ class Keys(ClusterTest):
     def test_a_delete_with_an_empty_bound_needs_confirmation(self):
         for bounds in ("--prefix logs/ --to ''", "--from '' --to m", "--prefix '' --from l --to m"):
             file = self.cluster.directory / "delete.txn"
-            for command in (lambda line: shlex.split(line.replace(" ''", "=")), shlex.split, lambda _, file=file: ["txn", file]):
+            for command in (
+                lambda line: shlex.split(line.replace(" ''", "=")),
+                shlex.split,
+                lambda _, file=file: ["txn", file],
+            ):
                 self.expect(OK, "put", "logs/1", "x")
                 for line, code, left in ((f"del {bounds}", USAGE, 1), (f"del {bounds} --yes", OK, 0)):
                     file.write_text(f"then\n{line}\n", encoding="utf-8")
@@ -48,8 +52,13 @@ class Keys(ClusterTest):
         file = self.cluster.directory / "sla.conf"
         file.write_text("[get]\nread = strong\nsla = eventual\n", encoding="utf-8")
         self.expect(OK, "put", "price", "1")
-        for flags, variables, strong in (("", {}, False), ("--read strong", {}, True), ("--on-unmet wait", {}, True),
-                                         ("", {"QUORATE_READ": "strong"}, True), ("--read strong --sla eventual", {}, False)):
+        for flags, variables, strong in (
+            ("", {}, False),
+            ("--read strong", {}, True),
+            ("--on-unmet wait", {}, True),
+            ("", {"QUORATE_READ": "strong"}, True),
+            ("--read strong --sla eventual", {}, False),
+        ):
             reply = self.json("--config", file, "get", "price", *flags.split(), env={**os.environ, **variables})
             self.assertEqual(reply["basis"] == "read_index", strong, (flags, variables, reply))
 

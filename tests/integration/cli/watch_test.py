@@ -13,9 +13,22 @@ from support import OK, REFUSED, ClusterTest
 class Watch(ClusterTest):
     def watch(self, *words):
         """A running `quorate watch`, which has begun."""
-        command = [str(processes.BIN / "quorate"), "--endpoints", self.cluster.endpoints(), "-v", "--json", "watch", *words]
+        command = [
+            str(processes.BIN / "quorate"),
+            "--endpoints",
+            self.cluster.endpoints(),
+            "-v",
+            "--json",
+            "watch",
+            *words,
+        ]
         process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-        for tidy_up in (process.stderr.close, process.stdout.close, process.wait, process.kill):  # from the last to the first
+        for tidy_up in (
+            process.stderr.close,
+            process.stdout.close,
+            process.wait,
+            process.kill,
+        ):  # from the last to the first
             self.addCleanup(tidy_up)
         if "--from" not in words:
             self.assertIn("watching from index", process.stderr.readline())
@@ -46,20 +59,26 @@ class Watch(ClusterTest):
         self.expect(OK, "del", "f/a")
         out, _ = self.watch("f/", "--from", str(first), "--limit", "3", "--previous").communicate(timeout=20)
         changes = [json.loads(line) for line in out.splitlines()]
-        self.assertEqual([(one["key"], one["deleted"], one.get("value"), one.get("previous")) for one in changes],
-                         [("f/n", False, "1", None), ("f/n", False, "2", "1"), ("f/a", True, None, "1")])
+        self.assertEqual(
+            [(one["key"], one["deleted"], one.get("value"), one.get("previous")) for one in changes],
+            [("f/n", False, "1", None), ("f/n", False, "2", "1"), ("f/a", True, None, "1")],
+        )
 
     def test_a_range_of_keys(self):
         first = self.json("put", "r/", "")["index"]
         for key in "adbc":
             self.expect(OK, "put", f"r/{key}", "1")
-        out, _ = self.watch("--from-key", "r/b", "--to", "r/d", "--from", str(first), "--limit", "2").communicate(timeout=20)
+        out, _ = self.watch("--from-key", "r/b", "--to", "r/d", "--from", str(first), "--limit", "2").communicate(
+            timeout=20
+        )
         self.assertEqual([json.loads(line)["key"] for line in out.splitlines()], ["r/b", "r/c"])
         node = self.cluster[1]
         connection = http.client.HTTPConnection(node.host, node.http_port, timeout=15)
         self.addCleanup(connection.close)
         connection.request("GET", f"/v1/watch?from-key=r/b&to=r/d&from={first}")
-        changes = (json.loads(one["data"])["key"] for one in self.events(connection.getresponse()) if one["event"] == "change")
+        changes = (
+            json.loads(one["data"])["key"] for one in self.events(connection.getresponse()) if one["event"] == "change"
+        )
         self.assertEqual([next(changes), next(changes)], ["r/b", "r/c"])
 
     def test_a_command_for_each_change(self):

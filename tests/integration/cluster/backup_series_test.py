@@ -41,7 +41,15 @@ class Series(ClusterTest):
         return pathlib.Path(self.json("backup", "--dir", self.directory, *arguments)["file"])
 
     def start(self, keep, **options):
-        command = [BIN / "quorate", "--endpoints", self.cluster.endpoints(), "backup", "--dir", self.directory, f"--keep={keep}"]
+        command = [
+            BIN / "quorate",
+            "--endpoints",
+            self.cluster.endpoints(),
+            "backup",
+            "--dir",
+            self.directory,
+            f"--keep={keep}",
+        ]
         process = subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True, **options)
         self.addCleanup(process.communicate)
         self.addCleanup(process.kill)
@@ -95,7 +103,9 @@ class Series(ClusterTest):
         restored, newest = self.backup(), self.backup()
         with Cluster(1, flags=["--restore", str(restored)]) as copy:
             copy.wait_ready()
-            reports = [json.loads(copy.quorate("--json", "backup", "--dir", self.directory, "--keep", 1)[1]) for _ in range(2)]
+            reports = [
+                json.loads(copy.quorate("--json", "backup", "--dir", self.directory, "--keep", 1)[1]) for _ in range(2)
+            ]
         self.assertEqual(self.files(), {newest, pathlib.Path(reports[1]["file"])})
         self.assertEqual([warning.split()[0] for warning in reports[1]["warnings"]], [str(newest)])
 
@@ -105,7 +115,9 @@ class Series(ClusterTest):
         os.truncate(truncated, 5000)
         os.truncate(empty, 0)
         report = self.json("backup", "--dir", self.directory, "--keep", 2)
-        self.assertEqual([warning.split()[0] for warning in report["warnings"]], [str(empty), str(truncated), str(flipped)])
+        self.assertEqual(
+            [warning.split()[0] for warning in report["warnings"]], [str(empty), str(truncated), str(flipped)]
+        )
         self.assertIn(good, self.files())
         last = self.backup("--keep", 2)
         self.assertEqual(self.files(), {pathlib.Path(report["file"]), last})
@@ -175,8 +187,17 @@ class Series(ClusterTest):
 
     def test_wrong_arguments(self):
         file, into = self.directory / "file", ("--dir", self.directory)
-        for arguments in ((), ("--dir", ""), (file, *into), (file, "--keep", 1), (*into, "--keep", 0), (*into, "--keep", -1),
-                          (*into, "--keep", 10_001), (*into, "--force"), (*into, "--keep", 1, "--behind-is-fine")):
+        for arguments in (
+            (),
+            ("--dir", ""),
+            (file, *into),
+            (file, "--keep", 1),
+            (*into, "--keep", 0),
+            (*into, "--keep", -1),
+            (*into, "--keep", 10_001),
+            (*into, "--force"),
+            (*into, "--keep", 1, "--behind-is-fine"),
+        ):
             self.error_of(USAGE, "backup", *arguments)
         self.assertEqual(self.files(), set())
         file.touch()
@@ -184,13 +205,22 @@ class Series(ClusterTest):
 
     def test_the_manual_undoes_a_delete(self):
         self.cluster.enable_history("shop/")
-        records = b"".join(b"shop/%d\t%d\n" % (number, number) for number in range(9)) + b"shop/a\\tb\t\\xff\\n\nshop/empty\t\n"
+        records = (
+            b"".join(b"shop/%d\t%d\n" % (number, number) for number in range(9))
+            + b"shop/a\\tb\t\\xff\\n\nshop/empty\t\n"
+        )
         self.expect(OK, "import", "-", "--format", "lines", stdin=records)
         expected = self.expect(OK, "export", "shop/")
-        environment = {**os.environ, "PATH": f"{BIN}:{os.environ['PATH']}", "QUORATE_ENDPOINTS": self.cluster.endpoints()}
+        environment = {
+            **os.environ,
+            "PATH": f"{BIN}:{os.environ['PATH']}",
+            "QUORATE_ENDPOINTS": self.cluster.endpoints(),
+        }
 
         def follow(script):
-            return subprocess.check_output(["bash", "-ec", script], cwd=self.directory, env=environment, text=True, timeout=60)
+            return subprocess.check_output(
+                ["bash", "-ec", script], cwd=self.directory, env=environment, text=True, timeout=60
+            )
 
         retain, find, compare, write = code_blocks("backup-restore.md", "Undo a mistaken delete")
         self.expect(OK, "del", "--prefix", "shop/", "--step", 4)
@@ -221,16 +251,34 @@ class RestoreTest(unittest.TestCase):
         cluster[1].terminate()
 
     def restore(self, code, *arguments, stdin=b""):
-        done = subprocess.run([BIN / "quorate-inspect", "backup", "--test-restore", *arguments], input=stdin, capture_output=True,
-                              env={**os.environ, "TMPDIR": str(self.temporary)}, timeout=60, check=False)
+        done = subprocess.run(
+            [BIN / "quorate-inspect", "backup", "--test-restore", *arguments],
+            input=stdin,
+            capture_output=True,
+            env={**os.environ, "TMPDIR": str(self.temporary)},
+            timeout=60,
+            check=False,
+        )
         self.assertEqual(done.returncode, code, done)
         self.assertEqual(list(self.temporary.iterdir()), [])
         return done.stdout.decode()
 
     def test_it_reports_the_contents(self):
-        self.assertEqual(json.loads(self.restore(OK, self.file, "--json")), {
-            "backup": str(self.file), "cluster": f"{self.made['cluster_id']:016x}", "index": self.made["index"], "keys": 2,
-            "data_bytes": 5, "leases": 1, "users": 2, "roles": 2, "access_control": True, "restorable": True})
+        self.assertEqual(
+            json.loads(self.restore(OK, self.file, "--json")),
+            {
+                "backup": str(self.file),
+                "cluster": f"{self.made['cluster_id']:016x}",
+                "index": self.made["index"],
+                "keys": 2,
+                "data_bytes": 5,
+                "leases": 1,
+                "users": 2,
+                "roles": 2,
+                "access_control": True,
+                "restorable": True,
+            },
+        )
         self.assertRegex(self.restore(OK, "-", stdin=self.file.read_bytes()), r"keys: +2\n")
 
     def test_bad_files_fail(self):
@@ -243,7 +291,9 @@ class RestoreTest(unittest.TestCase):
 
     def test_a_node_without_tls_logs_why_it_denies_reads(self):
         with Cluster(1, flags=["--restore", str(self.file)]) as cluster:
-            wait_until(lambda: re.search("access control is on.*--tls-certificate", cluster[1].log_text()), 30, cluster.logs)
+            wait_until(
+                lambda: re.search("access control is on.*--tls-certificate", cluster[1].log_text()), 30, cluster.logs
+            )
 
 
 if __name__ == "__main__":

@@ -46,7 +46,10 @@ class Corruption(CorruptionTest):
             self.assertIn(VALUES[0], self.expect(OK, "get", "k0", "--read", level))
             self.assertEqual(self.expect(OK, "scan", "k0", "--read", level), self.expect(OK, "--node", 2, "scan", "k0"))
         for number in range(4):  # The third member needs these entries, although they are flushed.
-            self.expect(OK, *f"bench --workload get --prefix {number} --keys 99 --value-size 8KiB --rate 9 --duration 1s".split())
+            self.expect(
+                OK,
+                *f"bench --workload get --prefix {number} --keys 99 --value-size 8KiB --rate 9 --duration 1s".split(),
+            )
         for victim in victims:
             self.quorate("--node", victim.id, "snapshot")
         time.sleep(3)
@@ -123,7 +126,7 @@ class Corruption(CorruptionTest):
             kills = 0
             while (victim.data_dir / "CURRENT").read_text() == current:
                 wait_until(lambda: (victim.data_dir / "db-00000002").exists(), 60, self.cluster.logs, 0.001)
-                time.sleep(0.002 * 1.4 ** kills)
+                time.sleep(0.002 * 1.4**kills)
                 victim.kill()
                 kills += 1
                 victim.start()

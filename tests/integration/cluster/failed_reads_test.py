@@ -36,6 +36,7 @@ class FailedReads(ClusterTest):
 
     def wait_served(self, node: Node, value: bytes) -> None:
         """A read may fail meanwhile, but must not be wrong."""
+
         def is_served() -> bool:
             self.cluster.check_alive()
             code, out, _ = self.quorate("--node", node.id, "get", "k")
@@ -43,6 +44,7 @@ class FailedReads(ClusterTest):
             if code == OK:
                 self.assertEqual(out.removesuffix(b"\n"), value)
             return code == OK
+
         wait_until(is_served, PATIENCE, self.cluster.logs, interval=0.2)
 
     def expect_recovery(self, node: Node, value: bytes) -> None:

@@ -50,7 +50,9 @@ class Hangs(unittest.TestCase):
         finding = f"THREAD STALLED node {self.leader.id}"
         wait_until(lambda: finding in doctor(self.cluster), PATIENCE, lambda: doctor(self.cluster))
 
-        backup = json.loads(self.cluster.quorate("--json", "--deadline", "20s", "backup", self.cluster.directory / "backup")[1])
+        backup = json.loads(
+            self.cluster.quorate("--json", "--deadline", "20s", "backup", self.cluster.directory / "backup")[1]
+        )
         self.assertNotEqual(backup["node"], self.leader.id)
         self.leader.hangs.end()
         self.cluster.wait_ready()
@@ -71,7 +73,9 @@ class Hangs(unittest.TestCase):
         for node in self.cluster:
             if node is not self.leader:  # which a backup avoids
                 node.hangs.begin("open", "snapshots")
-        code, out, error = self.cluster.quorate("--json", "backup", self.cluster.directory / "backup", timeout=2 * PATIENCE)
+        code, out, error = self.cluster.quorate(
+            "--json", "backup", self.cluster.directory / "backup", timeout=2 * PATIENCE
+        )
         self.assertEqual(code, OK, error)
         self.assertEqual(json.loads(out)["node"], self.leader.id)
 
@@ -102,11 +106,15 @@ class OneNode(unittest.TestCase):
 
     def test_leaked_connections_leave_descriptors_for_files(self):
         with open(self.node.log_path, "wb") as log:
-            self.start(stdout=log, stderr=log, preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (256, 256)))
+            self.start(
+                stdout=log, stderr=log, preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (256, 256))
+            )
         with contextlib.ExitStack() as leaked:
             for _ in range(300):
                 with contextlib.suppress(OSError):
-                    connection = leaked.enter_context(socket.create_connection((self.node.host, self.node.http_port), 5))
+                    connection = leaked.enter_context(
+                        socket.create_connection((self.node.host, self.node.http_port), 5)
+                    )
                     connection.sendall(b"GET /healthz HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n")
                     connection.recv(4096)
             for _ in range(10):
@@ -131,7 +139,9 @@ class OneNode(unittest.TestCase):
         self.node.signal(signal.SIGHUP)
         with open(config, "wb"):
             config.unlink()
-            code, event, _ = self.cluster.quorate("watch", "key", "--from", written["token"], "--previous", "--limit", "1")
+            code, event, _ = self.cluster.quorate(
+                "watch", "key", "--from", written["token"], "--previous", "--limit", "1"
+            )
         self.assertEqual((code, event.split()[1:]), (OK, [b"put", b"key", b"new", previous]))
 
     def open_tables(self):
@@ -142,9 +152,13 @@ class OneNode(unittest.TestCase):
         """A limit of 256 guarantees 48 descriptors to tables, and each value here fills a table that is too large to merge."""
         self.node.flags = [*self.node.flags, "--cache-bytes", "1MiB"]  # A read of a cached block opens no table.
         with open(self.node.log_path, "wb") as log:
-            self.start(stdout=log, stderr=log, preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (256, 256)))
+            self.start(
+                stdout=log, stderr=log, preexec_fn=lambda: resource.setrlimit(resource.RLIMIT_NOFILE, (256, 256))
+            )
         for key in range(64):
-            self.assertEqual(self.cluster.quorate("--deadline", "30s", "put", f"key{key}", "-", stdin=bytes(1 << 20))[0], OK)
+            self.assertEqual(
+                self.cluster.quorate("--deadline", "30s", "put", f"key{key}", "-", stdin=bytes(1 << 20))[0], OK
+            )
 
         def open_after_reads():
             self.assertEqual(self.cluster.quorate("--deadline", "30s", "verify")[0], OK, self.cluster.logs())
@@ -172,8 +186,15 @@ class OneNode(unittest.TestCase):
         self.assertFalse(self.node.ready())
 
     def test_a_backup_waits_for_a_node_that_is_starting(self):
-        command = [BIN / "quorate", "--endpoints", self.cluster.endpoints(), "--deadline", "1m",
-                   "backup", self.cluster.directory / "file"]
+        command = [
+            BIN / "quorate",
+            "--endpoints",
+            self.cluster.endpoints(),
+            "--deadline",
+            "1m",
+            "backup",
+            self.cluster.directory / "file",
+        ]
         with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as backup:
             time.sleep(2)
             self.cluster.__enter__()

@@ -39,11 +39,15 @@ class Hold(unittest.TestCase):
         cluster[2].flags, cluster[3].flags = [FLAG, "7"], [FLAG, "10"]
         self.enterContext(cluster).wait_ready()
         cluster.administer("leader", "move", "1")
-        self.assertRegex(self.lease_error(), f"UNSUPPORTED.*feature version 11.*held at 7 by {FLAG} on node 2 and node 3")
+        self.assertRegex(
+            self.lease_error(), f"UNSUPPORTED.*feature version 11.*held at 7 by {FLAG} on node 2 and node 3"
+        )
         self.assertIn(f"{FLAG} 7: ", cluster.quorate("status")[1].decode())
         self.assertIn(f"{FLAG} 10 is above the active version", cluster.quorate("status")[1].decode())
         self.assertRegex(self.finding(), "is 7 on node 2.*is 10 on node 3")
-        supported, = {one["feature_version"] for one in json.loads(cluster.quorate("--json", "member", "list")[1])["members"]}
+        (supported,) = {
+            one["feature_version"] for one in json.loads(cluster.quorate("--json", "member", "list")[1])["members"]
+        }
 
         self.restart(cluster[2], "off")
         self.await_version(10)

@@ -35,6 +35,7 @@ class Identity(unittest.TestCase):
     def wait_for_doctor(self, pattern):
         def doctor():
             return " ".join(self.cluster.quorate("doctor")[1].decode().split())
+
         wait_until(lambda: re.search(pattern, doctor()), 60, doctor)
 
     def test_a_copy_with_a_valid_certificate_changes_nothing(self):
@@ -106,8 +107,13 @@ class Identity(unittest.TestCase):
         new.start()
         output = cluster.directory / "add.log"
         with open(output, "wb") as log:
-            adding = self.enterContext(subprocess.Popen(
-                [BIN / "quorate", "--endpoints", cluster.endpoints(), "member", "add", new.members], stdout=log, stderr=log))
+            adding = self.enterContext(
+                subprocess.Popen(
+                    [BIN / "quorate", "--endpoints", cluster.endpoints(), "member", "add", new.members],
+                    stdout=log,
+                    stderr=log,
+                )
+            )
         self.addCleanup(adding.kill)
         wait_until(lambda: "cannot join" in output.read_text(), 60, output.read_text)
         self.wait_for_doctor("PEER REJECTED")
@@ -136,6 +142,7 @@ def in_background(function, *arguments):
             function(*arguments)
         except OSError:
             pass  # One side has closed its connection.
+
     threading.Thread(target=run, daemon=True).start()
 
 

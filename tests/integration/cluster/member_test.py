@@ -25,8 +25,21 @@ class Members(ClusterTest):
 
     def load(self, duration):
         """Reads and writes until then; the future's result says what has failed."""
-        return self.pool.submit(self.json, "bench", "--workload", "ycsb-a", "--clients", "8", "--keys", "1000", "--warmup", "0s",
-                                "--duration", duration, timeout=60)
+        return self.pool.submit(
+            self.json,
+            "bench",
+            "--workload",
+            "ycsb-a",
+            "--clients",
+            "8",
+            "--keys",
+            "1000",
+            "--warmup",
+            "0s",
+            "--duration",
+            duration,
+            timeout=60,
+        )
 
     def assert_nothing_failed(self, load):
         result = load.result()
@@ -36,13 +49,16 @@ class Members(ClusterTest):
     def newcomer(self, number):
         """A node that is to join, known to the cluster's endpoints from now on."""
         ports = free_ports(3)
-        node = Node(number, self.cluster.directory, ports, self.cluster[1].members, ["--peer-addr", f"127.0.0.1:{ports[1]}"])
+        node = Node(
+            number, self.cluster.directory, ports, self.cluster[1].members, ["--peer-addr", f"127.0.0.1:{ports[1]}"]
+        )
         node.joins = True
         self.cluster.nodes[number] = node
 
         def forget():
             node.kill()
             del self.cluster.nodes[number]
+
         self.addCleanup(forget)
         return node, f"{number}=127.0.0.1:{ports[1]}"
 
@@ -113,15 +129,25 @@ class Members(ClusterTest):
     def test_bad_input_changes_nothing(self):
         before = self.members()
         taken = before[1]["address"]
-        for code, arguments in ((USAGE, ["add", "4"]), (USAGE, ["add", "0=h:1"]), (USAGE, ["add", f"4={taken}"]),
-                                (USAGE, ["add", "1=127.0.0.1:1"]), (USAGE, ["move", "2", taken]), (USAGE, ["move", "2", "h"]),
-                                (USAGE, ["frobnicate", "1"]), (USAGE, []), (NOT_FOUND, ["promote", "9"]),
-                                (NOT_FOUND, ["replace", "9"])):
+        for code, arguments in (
+            (USAGE, ["add", "4"]),
+            (USAGE, ["add", "0=h:1"]),
+            (USAGE, ["add", f"4={taken}"]),
+            (USAGE, ["add", "1=127.0.0.1:1"]),
+            (USAGE, ["move", "2", taken]),
+            (USAGE, ["move", "2", "h"]),
+            (USAGE, ["frobnicate", "1"]),
+            (USAGE, []),
+            (NOT_FOUND, ["promote", "9"]),
+            (NOT_FOUND, ["replace", "9"]),
+        ):
             with self.subTest(arguments):
                 self.error_of(code, "member", *arguments)
         self.error_of(USAGE, "leader", "move", "9")
-        self.assertEqual({number: member["address"] for number, member in self.members().items()},
-                         {number: member["address"] for number, member in before.items()})
+        self.assertEqual(
+            {number: member["address"] for number, member in self.members().items()},
+            {number: member["address"] for number, member in before.items()},
+        )
 
     def test_status_tells_who_votes(self):
         states = [json.loads(line) for line in self.expect(OK, "--json", "status").splitlines()]

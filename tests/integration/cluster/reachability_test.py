@@ -15,8 +15,11 @@ PATIENCE = 30  # seconds
 
 def request(node, port, method, path, body=None, tls=None):
     host = node.host.strip("[]")
-    connection = (http.client.HTTPSConnection(host, port, timeout=PATIENCE, context=tls) if tls
-                  else http.client.HTTPConnection(host, port, timeout=PATIENCE))
+    connection = (
+        http.client.HTTPSConnection(host, port, timeout=PATIENCE, context=tls)
+        if tls
+        else http.client.HTTPConnection(host, port, timeout=PATIENCE)
+    )
     try:
         connection.request(method, path, body)
         response = connection.getresponse()
@@ -102,13 +105,16 @@ class Forwarding(Case):
             except wire.NotSent:
                 return True
             return False
+
         wait_until(is_full, PATIENCE, "the connection limit", 0)
         follower.start()
         wait_until(lambda: follower.says("applied"), PATIENCE, cluster.logs)
         for port, path in ((follower.http_port, "/readyz"), (follower.etcd_port, "/health")):
+
             def names_the_cause():
                 code, body = request(follower, port, "GET", path)
                 return code == 503 and f"127.0.0.1:{leader.peer_port}" in body and "--max-connections" in body
+
             wait_until(names_the_cause, PATIENCE, lambda: f"{path}: {request(follower, port, 'GET', path)}")
         while hogs:
             hogs.pop().close()
@@ -132,14 +138,20 @@ class Forwarding(Case):
         cluster = Cluster(flags=["--http-api"])
         leader, follower = self.kill_all_but_a_follower(cluster)
         leader.start()
-        wait_until(lambda: "no longer the leader" in request(follower, follower.http_port, "GET", "/readyz")[1],
-                   PATIENCE, cluster.logs)
+        wait_until(
+            lambda: "no longer the leader" in request(follower, follower.http_port, "GET", "/readyz")[1],
+            PATIENCE,
+            cluster.logs,
+        )
 
     def test_a_follower_is_not_ready_while_it_waits_for_a_silent_leader(self):
         cluster = Cluster()
         _, follower = self.kill_all_but_a_follower(cluster)
-        wait_until(lambda: "has been silent" in request(follower, follower.http_port, "GET", "/readyz")[1],
-                   PATIENCE, cluster.logs)
+        wait_until(
+            lambda: "has been silent" in request(follower, follower.http_port, "GET", "/readyz")[1],
+            PATIENCE,
+            cluster.logs,
+        )
 
 
 class Console(Case):
@@ -154,6 +166,7 @@ class Console(Case):
 
         def overview():
             return json.loads(request(node, node.http_port, "GET", "/cluster", tls=tls)[1])
+
         wait_until(lambda: overview()["visibility"] == "all", PATIENCE, "the full overview")
         cluster.network.partition([node.id], [other.id for other in cluster if other is not node])
         cluster.administer("user", "set", "former", "--roles", "clients")

@@ -72,7 +72,9 @@ class Links(unittest.TestCase):
         self.assertTrue(self.put())
         self.assertEqual(self.elections(), 0)
         for node in self.followers:
-            self.assertAlmostEqual(total(node, "quorate_peer_entry_bytes_total", direction="received"), 1_000_000, delta=20_000)
+            self.assertAlmostEqual(
+                total(node, "quorate_peer_entry_bytes_total", direction="received"), 1_000_000, delta=20_000
+            )
 
     def test_an_entry_that_takes_eight_seconds_is_sent_once_and_is_no_stall(self):
         self.start()

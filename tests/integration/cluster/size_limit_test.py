@@ -37,7 +37,9 @@ class FullDatabase(unittest.TestCase):
         self.addCleanup(self.connection.close)
 
     def send(self, *commands):
-        return self.connection.call_many([(wire.WRITE, HEADER, SCHEMA.encode("Command", command)) for command in commands])
+        return self.connection.call_many(
+            [(wire.WRITE, HEADER, SCHEMA.encode("Command", command)) for command in commands]
+        )
 
     def commit(self, *commands):
         replies = self.send(*commands)
@@ -66,8 +68,15 @@ class WithoutHistory(FullDatabase):
         codes = set()
         for _ in range(COPIES // BATCH):
             session = self.open_session() if in_sessions else None
-            codes |= {reply.code for reply in self.send(*(
-                {operation: arguments, "session": session and {"id": session, "seq": seq + 1}} for seq in range(BATCH)))}
+            codes |= {
+                reply.code
+                for reply in self.send(
+                    *(
+                        {operation: arguments, "session": session and {"id": session, "seq": seq + 1}}
+                        for seq in range(BATCH)
+                    )
+                )
+            }
         return codes
 
     def writes(self, session):
@@ -91,7 +100,11 @@ class WithoutHistory(FullDatabase):
             ("keep_session", {"id": session}, Code.OK),
             ("close_session", {"token": os.urandom(16)}, Code.OK),
             ("revoke_sessions", {"owner": "nobody"}, Code.OK),
-            ("change_access", {"roles": [{"name": "role", "grants": [{"prefix": VALUE[:4096], "read": True}]}]}, Code.OK),
+            (
+                "change_access",
+                {"roles": [{"name": "role", "grants": [{"prefix": VALUE[:4096], "read": True}]}]},
+                Code.OK,
+            ),
             ("verify", {"first": "ka", "last": "kb"}, Code.OK),
             ("update_backups", {"current_at_us": 1}, Code.OK),
             ("change_global", {"remove": "k/"}, Code.OK),
@@ -100,13 +113,17 @@ class WithoutHistory(FullDatabase):
             ("grant_lease", {"ttl_us": HOUR_US}, Code.DISK_FULL),
             ("keep_lease", {"id": LEASE}, Code.OK),
             ("revoke_lease", {"id": LEASE + 1}, Code.LEASE_NOT_FOUND),
-            *((operation, {}, Code.INVALID) for operation in LEADERS_OWN)]
+            *((operation, {}, Code.INVALID) for operation in LEADERS_OWN),
+        ]
 
     def test_every_operation(self):
         session = self.open_session()
-        self.commit({"put": {"key": "k/lock", "attach": True}, "session": {"id": session, "seq": 1}},
-                    {"grant_lease": {"id": LEASE, "ttl_us": HOUR_US}}, {"put": {"key": "k/leased", "lease": LEASE}},
-                    {"put": {"key": "k/renewed", "ttl_us": HOUR_US}})
+        self.commit(
+            {"put": {"key": "k/lock", "attach": True}, "session": {"id": session, "seq": 1}},
+            {"grant_lease": {"id": LEASE, "ttl_us": HOUR_US}},
+            {"put": {"key": "k/leased", "lease": LEASE}},
+            {"put": {"key": "k/renewed", "ttl_us": HOUR_US}},
+        )
         full_size = self.fill()
         writes = self.writes(session)
         self.assertEqual({operation for operation, _, _ in writes}, set(SCHEMA.oneof("Command", "operation")))
@@ -116,19 +133,32 @@ class WithoutHistory(FullDatabase):
                 self.assertLessEqual(codes, {code} if code is not None else {Code.OK, Code.DISK_FULL})
                 self.flood(operation, arguments, in_sessions=True)
         for _ in range(COPIES):
-            self.send({"transaction": {"then": [{"get": "k/value"}]}, "opening": {"ttl_us": HOUR_US, "token": os.urandom(16)}})
+            self.send(
+                {"transaction": {"then": [{"get": "k/value"}]}, "opening": {"ttl_us": HOUR_US, "token": os.urandom(16)}}
+            )
         index = self.commit({"keep_session": {"id": session}})
         wait_until(lambda: self.status()["flushed_index"] >= index, 30, self.cluster.logs)
-        wait_until(lambda: self.status()["database_bytes"] < full_size + RESERVE + MIB, 60,
-                   lambda: f"it grew from {full_size} to {self.node.says('database_bytes')} bytes")
+        wait_until(
+            lambda: self.status()["database_bytes"] < full_size + RESERVE + MIB,
+            60,
+            lambda: f"it grew from {full_size} to {self.node.says('database_bytes')} bytes",
+        )
 
-        self.commit({"keep_lease": {"id": LEASE}},
-                    *({"touch": {"key": "k/renewed", "ttl_us": HOUR_US}, "session": {"id": session, "seq": seq}}
-                      for seq in range(2, 200)))
+        self.commit(
+            {"keep_lease": {"id": LEASE}},
+            *(
+                {"touch": {"key": "k/renewed", "ttl_us": HOUR_US}, "session": {"id": session, "seq": seq}}
+                for seq in range(2, 200)
+            ),
+        )
         survivors = self.connection.get_many([b"k/lock", b"k/leased", b"k/renewed"], deadline_ms=60_000)
         self.assertTrue(all(reply.found for reply in survivors))
-        self.commit({"transaction": {"then": [{"delete": {"key": "k/lock"}}]},
-                     "session": {"id": session, "seq": 200, "acked_below": 200}})
+        self.commit(
+            {
+                "transaction": {"then": [{"delete": {"key": "k/lock"}}]},
+                "session": {"id": session, "seq": 200, "acked_below": 200},
+            }
+        )
         self.cluster.administer("del", "--prefix", "k/")
         if self.history:  # The first floor may be the index of the delete, whose changes are then kept.
             self.cluster.administer("history", "compact")
@@ -152,7 +182,10 @@ class CachedResults(FullDatabase):
 
         fetch = {"then": [{"get": "k/fill0"}]}
         self.commit(oldest(1, transaction=fetch))
-        for seq, release in ((3, oldest(2, delete={"key": "k/absent"})), (4, {"keep_session": {"id": session, "received": [3]}})):
+        for seq, release in (
+            (3, oldest(2, delete={"key": "k/absent"})),
+            (4, {"keep_session": {"id": session, "received": [3]}}),
+        ):
             self.assertEqual(self.send(oldest(seq, transaction=fetch))[0].code, Code.DISK_FULL)
             self.commit(release)
             self.commit(oldest(seq, transaction=fetch))
@@ -179,7 +212,12 @@ class Compression(FullDatabase):
         self.fill()
         unchanged = {"compare_and_set": {"key": "small", "expected_value": "v", "value": "v"}}
         self.commit(unchanged)
-        self.send(*({"compare_and_set": {"key": key, "expected_value": zeros, "value": os.urandom(len(zeros))}} for key in keys))
+        self.send(
+            *(
+                {"compare_and_set": {"key": key, "expected_value": zeros, "value": os.urandom(len(zeros))}}
+                for key in keys
+            )
+        )
         wait_until(lambda: self.send(unchanged)[0].code == Code.DISK_FULL, 30, self.cluster.logs, interval=0.1)
 
 

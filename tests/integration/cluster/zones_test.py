@@ -29,7 +29,11 @@ class PreferredLeader(unittest.TestCase):
 
     def test_leadership_returns_and_a_shutdown_picks_the_next_priority(self):
         cluster = self.cluster
-        wait_until(lambda: [peer.get("leader_priority") for peer in cluster[1].says("peers") or []] == [5, 10], 20, cluster.logs)
+        wait_until(
+            lambda: [peer.get("leader_priority") for peer in cluster[1].says("peers") or []] == [5, 10],
+            20,
+            cluster.logs,
+        )
         code, _, warning = cluster.quorate("leader", "move", "1")
         self.assertEqual(code, 0, warning)
         self.assertIn("member 3 has a higher --leader-priority, so leadership will return", warning.decode())
@@ -50,8 +54,12 @@ class PreferredLeader(unittest.TestCase):
 
 class Flags(unittest.TestCase):
     def test_invalid_values_are_usage_errors(self):
-        for flag, value in (("--zone", "eu west"), ("--zone", "z" * 64), ("--leader-priority", "1001"),
-                            ("--leader-priority", "-1")):
+        for flag, value in (
+            ("--zone", "eu west"),
+            ("--zone", "z" * 64),
+            ("--leader-priority", "1001"),
+            ("--leader-priority", "-1"),
+        ):
             command = [BIN / "quorated", "--dev", "--print-config", flag, value]
             done = subprocess.run(command, capture_output=True, text=True, timeout=30)
             self.assertEqual(done.returncode, 2, done.stderr)

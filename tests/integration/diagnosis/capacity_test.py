@@ -29,8 +29,12 @@ class Capacity(ClusterTest):
 
     def expect_keys(self, count):
         nodes = self.cluster.running()
-        wait_until(lambda: all(key_count(node) == {"quorate_keys": count, "quorate_keys_exact": 1} for node in nodes),
-                   TIMEOUT, lambda: f"not {count} keys: {[key_count(node) for node in nodes]}", interval=0.2)
+        wait_until(
+            lambda: all(key_count(node) == {"quorate_keys": count, "quorate_keys_exact": 1} for node in nodes),
+            TIMEOUT,
+            lambda: f"not {count} keys: {[key_count(node) for node in nodes]}",
+            interval=0.2,
+        )
 
     def findings(self):
         return [json.loads(line) for line in self.quorate("--json", "doctor")[1].splitlines()]
@@ -63,8 +67,11 @@ class Capacity(ClusterTest):
         had = wait_until(node.status, TIMEOUT, node.log_tail)["last_index"]
         node.kill()
         self.load("b", 8000)
-        wait_until(lambda: all((other.says("log_first_index") or 0) > had + 10 for other in self.cluster.running()),
-                   TIMEOUT, "the logs are not compacted")
+        wait_until(
+            lambda: all((other.says("log_first_index") or 0) > had + 10 for other in self.cluster.running()),
+            TIMEOUT,
+            "the logs are not compacted",
+        )
         node.start()
         wait_until(lambda: node.says("snapshots_installed"), TIMEOUT, "no snapshot is installed")
 

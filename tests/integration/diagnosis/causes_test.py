@@ -70,7 +70,11 @@ class CauseTest(unittest.TestCase):
         return client
 
     def counts(self):
-        return {labels["cause"]: value for name, labels, value in samples_of(self.node) if name == "quorate_rejections_total"}
+        return {
+            labels["cause"]: value
+            for name, labels, value in samples_of(self.node)
+            if name == "quorate_rejections_total"
+        }
 
     def check(self, provoke, code, label):
         """`provoke` causes one error and returns it. Only `label` may count it."""
@@ -79,8 +83,10 @@ class CauseTest(unittest.TestCase):
         self.assertIsNotNone(error)
         cause = "CAUSE_" + self._testMethodName.removeprefix("test_").upper()
         self.assertEqual((error.code, error.cause), (code, cause), error.message)
-        self.assertEqual({name: count - before[name] for name, count in self.counts().items() if count != before[name]},
-                         {label: 1} if label else {})
+        self.assertEqual(
+            {name: count - before[name] for name, count in self.counts().items() if count != before[name]},
+            {label: 1} if label else {},
+        )
 
 
 class Requests(CauseTest):
@@ -102,6 +108,7 @@ class Requests(CauseTest):
 
         def put(fingerprint):
             return client.execute(put={"key": "k"}, idempotency={"key": "once", "fingerprint": fingerprint}).error
+
         self.assertIsNone(put(1))
         self.check(lambda: put(2), "INVALID", "invalid")
 
@@ -135,6 +142,7 @@ class Requests(CauseTest):
 
         def open_cursor():
             return client.call(wire.SCAN, "ScanRequest", {"header": HEADER, "max_items": 1}).error
+
         self.assertEqual([open_cursor() for _ in range(MAX_CURSORS)], [None] * MAX_CURSORS)
         self.check(open_cursor, "TOO_MANY", "scans")
 
@@ -153,7 +161,9 @@ class Requests(CauseTest):
             client.send(*watch, copies=MAX_WATCHES // len(clients))
             self.assertIsNone(client.read().error)  # The node has read the watches before it.
         self.check(lambda: clients[0].call(*watch).error, "TOO_MANY", "watches")
-        self.assertIsNone(self.connect().call(watch[0], watch[1], {}).error)  # A connection with few watches is still served.
+        self.assertIsNone(
+            self.connect().call(watch[0], watch[1], {}).error
+        )  # A connection with few watches is still served.
 
 
 class Connections(CauseTest):
@@ -162,6 +172,7 @@ class Connections(CauseTest):
     def test_connection_limit(self):
         def connect_until_rejected():
             return next(error for _ in range(17) if (error := self.connect().error))
+
         self.check(connect_until_rejected, "TOO_MANY", "connections")
 
 
@@ -205,14 +216,19 @@ class StoredResults(CauseTest):
 
         def put(letter):
             return client.execute(put={"key": "k"}, idempotency={"key": letter * 255}).error
+
         self.assertEqual([put("a"), put("b")], [None, None])
         self.check(lambda: put("c"), "TOO_MANY", "idempotency")
 
 
 class Coverage(unittest.TestCase):
     def test_every_cause_has_a_test(self):
-        here = {"CAUSE_" + name.removeprefix("test_").upper()
-                for case in CauseTest.__subclasses__() for name in vars(case) if name.startswith("test_")}
+        here = {
+            "CAUSE_" + name.removeprefix("test_").upper()
+            for case in CauseTest.__subclasses__()
+            for name in vars(case)
+            if name.startswith("test_")
+        }
         unit_test = (ROOT / "tests/unit/server/protocol/error_causes_test.cc").read_text(encoding="utf-8")
         in_unit_test = re.findall(r"wire::(CAUSE_\w+)", unit_test)
         self.assertEqual({"CAUSE_NONE", *here, *in_unit_test}, set(SCHEMA.enums["Cause"]))

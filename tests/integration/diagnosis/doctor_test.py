@@ -35,7 +35,15 @@ class DoctorTest(unittest.TestCase):
     @classmethod
     def load(cls, *arguments, duration="600s"):
         """A client that goes on until the test has ended."""
-        command = [str(BIN / "quorate"), "--endpoints", cls.cluster.endpoints(), "bench", "--duration", duration, *arguments]
+        command = [
+            str(BIN / "quorate"),
+            "--endpoints",
+            cls.cluster.endpoints(),
+            "bench",
+            "--duration",
+            duration,
+            *arguments,
+        ]
         process = spawn(DIE_WITH_PARENT + command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
         cls.addClassCleanup(process.wait)
         cls.addClassCleanup(process.kill)
@@ -97,6 +105,7 @@ class Faults(DoctorTest):
         def both(a, b):
             self.cluster.network.slow(a, b, 30)
             self.cluster.network.slow(b, a, 30)
+
         self.links(both, "SLOW LINK")
 
     def test_one_way_link(self):
@@ -104,20 +113,27 @@ class Faults(DoctorTest):
 
     def test_a_dead_direction_shows_in_the_metrics(self):
         """Node 1 hears node 2, which hears nothing and gets no answers."""
+
         def says(node, name, peer):
             found = re.search(rf'^{name}{{peer="{peer}"}} (\S+)$', self.cluster[node].http("/metrics")[1], re.MULTILINE)
             return float(found[1]) if found else None
 
         def trips():
             return all(says(a, "quorate_peer_round_trip_seconds", b) for a, b in self.cluster.network.state())
+
         wait_until(trips, PATIENCE, "a ping without an answer")
         self.addCleanup(self.healthy)
         self.addCleanup(self.cluster.network.heal)
         self.cluster.network.blackhole(1, 2)
 
         def shows():
-            return (says(2, "quorate_peer_last_contact_seconds", 1) > 3 and says(1, "quorate_peer_last_contact_seconds", 2) < 2
-                    and says(1, "quorate_peer_lost_pings_total", 2) > 0 and says(2, "quorate_peer_lost_pings_total", 1) > 0)
+            return (
+                says(2, "quorate_peer_last_contact_seconds", 1) > 3
+                and says(1, "quorate_peer_last_contact_seconds", 2) < 2
+                and says(1, "quorate_peer_lost_pings_total", 2) > 0
+                and says(2, "quorate_peer_lost_pings_total", 1) > 0
+            )
+
         wait_until(shows, PATIENCE, lambda: [self.cluster[node].http("/metrics")[1] for node in (1, 2)])
 
     def test_lossy_link(self):
@@ -132,10 +148,14 @@ class Faults(DoctorTest):
             self.healthy()
 
     def test_hot_client(self):
-        self.assertIn("numb000000000000", self.client("HOT CLIENT", "--workload", "incr", "--keys", "1", "--clients", "128"))
+        self.assertIn(
+            "numb000000000000", self.client("HOT CLIENT", "--workload", "incr", "--keys", "1", "--clients", "128")
+        )
 
     def test_large_values(self):
-        self.assertIn("by put, 1.0M", self.client("LARGE VALUES", "--value-size", "1MiB", "--clients", "2", "--keys", "100"))
+        self.assertIn(
+            "by put, 1.0M", self.client("LARGE VALUES", "--value-size", "1MiB", "--clients", "2", "--keys", "100")
+        )
 
     def test_wrong_clock(self):
         if "clock-jump" in self.reasons:

@@ -41,6 +41,7 @@ def overview(node, condition=bool, path="/cluster"):
         code, text = node.http(path, timeout=TIMEOUT)
         seen[:] = [json.loads(text) if code == 200 else text]
         return code == 200 and condition(seen[0])
+
     wait_until(fetch, TIMEOUT, lambda: f"unexpected overview: {str(seen)[:3000]}", interval=0.3)
     return seen[0]
 
@@ -61,11 +62,15 @@ class Console(browser.Browser):
         self.wait(f"document.querySelector({selector!r})?.textContent.includes({json.dumps(text)})", TIMEOUT)
 
     def press(self, selector):
-        self.click(*self.run(f"""(element => {{
+        self.click(
+            *self.run(
+                f"""(element => {{
             element.scrollIntoView({{block: "center"}});
             const box = element.getBoundingClientRect();
             return [box.x + box.width / 2, box.y + box.height / 2];
-        }})(document.querySelector({selector!r}))"""))
+        }})(document.querySelector({selector!r}))"""
+            )
+        )
 
     def keep(self, name):
         if directory := os.environ.get("QUORATE_SCREENSHOTS"):
@@ -108,10 +113,13 @@ class ThreeNodes(ClusterTest):
     def test_merged_history_equals_the_members_own(self):
         def times(document):
             return [sample["at_ms"] for sample in document["members"][1].get("seconds", [])]
+
         first = times(overview(self.cluster[1], times, "/cluster/history"))
-        merged = times(overview(self.cluster[1], lambda found: len(times(found)) > max(len(first), 8), "/cluster/history"))
+        merged = times(
+            overview(self.cluster[1], lambda found: len(times(found)) > max(len(first), 8), "/cluster/history")
+        )
         own = [sample["at_ms"] for sample in json.loads(get(self.cluster[2], "/history/600")[2])["seconds"]]
-        self.assertEqual(merged, own[:len(merged)])
+        self.assertEqual(merged, own[: len(merged)])
 
     def test_viewers_share_a_collection(self):
         with concurrent.futures.ThreadPoolExecutor(20) as pool:
@@ -128,7 +136,9 @@ class ThreeNodes(ClusterTest):
                 connection.getresponse().read()
                 connection.close()
         document = overview(self.cluster[1], lambda found: any(group["attempts"] >= 165 for group in found["requests"]))
-        self.assertEqual([group["nodes"] for group in document["requests"] if group["request_id"] == "again"], [[1, 2, 3]])
+        self.assertEqual(
+            [group["nodes"] for group in document["requests"] if group["request_id"] == "again"], [[1, 2, 3]]
+        )
         self.assertIn("earlier", [group["slowest"]["key"] for group in document["requests"]])
         rows = re.findall(r" (\S+) +again +\S+ +\S+ ms +(\d+) ", self.expect(OK, "trace").decode())
         self.assertEqual([(nodes, int(attempts) >= 165) for nodes, attempts in rows], [("1,2,3", True)])
@@ -137,8 +147,13 @@ class ThreeNodes(ClusterTest):
 
     @needs_browser
     def test_global_prefixes_are_shown_as_text(self):
-        shown = {"": "All keys", ATTACK: ATTACK, REVERSING: "a\\u{202e}b</table><script>", "w" * 300: "w" * 300,
-                 os.fsdecode(b"z\xff"): "z\\xff"}
+        shown = {
+            "": "All keys",
+            ATTACK: ATTACK,
+            REVERSING: "a\\u{202e}b</table><script>",
+            "w" * 300: "w" * 300,
+            os.fsdecode(b"z\xff"): "z\\xff",
+        }
         with Console() as page:
             page.visit(self.cluster[1])
             self.assertTrue(page.run("document.getElementById('global-section').hidden"))
@@ -149,7 +164,9 @@ class ThreeNodes(ClusterTest):
             page.wait_text("#global-wait", "writes wait 100")
             self.assertEqual(page.run("document.querySelectorAll('#global :not(li, code)').length"), 0)
             page.size(360, 800)
-            self.assertTrue(page.run("(list => list.scrollWidth <= list.clientWidth)(document.getElementById('global'))"))
+            self.assertTrue(
+                page.run("(list => list.scrollWidth <= list.clientWidth)(document.getElementById('global'))")
+            )
             self.assertEqual(page.complaints, [])
             page.keep("global-prefixes")
 
@@ -172,7 +189,9 @@ class ThreeNodes(ClusterTest):
             page.press("#pause")  # rows stay where they are
             self.check_controls(page)
             self.check_appearance(page)
-            self.assertTrue(all(url.startswith((page.address, "about:", "data:")) for url in page.requests), page.requests)
+            self.assertTrue(
+                all(url.startswith((page.address, "about:", "data:")) for url in page.requests), page.requests
+            )
             self.assertEqual(page.complaints, [])
             page.press("#pause")
             self.check_outage(page)
@@ -208,7 +227,9 @@ class ThreeNodes(ClusterTest):
             backgrounds.add(page.run("getComputedStyle(document.body).backgroundColor"))
             for width in (360, 1280):
                 page.size(width, 800)
-                page.wait("(chart => chart.viewBox.baseVal.width === chart.clientWidth)(document.getElementById('writes'))")
+                page.wait(
+                    "(chart => chart.viewBox.baseVal.width === chart.clientWidth)(document.getElementById('writes'))"
+                )
                 self.assertLessEqual(page.run("document.documentElement.scrollWidth"), width)
                 page.keep(f"{scheme}-{width}")
         self.assertEqual(len(backgrounds), 2)
@@ -259,7 +280,9 @@ class AccessControl(ClusterTest):
                 node.tls.load_cert_chain(self.certs / f"{user}.crt", self.certs / f"{user}.key")
             document = overview(node, lambda found: reachable(found) == [1, 2], "/cluster/history")
             self.assertEqual(document.keys(), {"node", "at_ms", "visibility", "members"})
-            self.assertNotRegex(json.dumps(document), "secret|(?<!age_)seconds")  # The status has the last backup's age.
+            self.assertNotRegex(
+                json.dumps(document), "secret|(?<!age_)seconds"
+            )  # The status has the last backup's age.
             self.assertNotIn("private/", json.dumps(document))
             self.assertIn(node.http("/global")[0], (401, 403))
 
@@ -290,8 +313,10 @@ class BeyondLoopback(unittest.TestCase):
             self.assertEqual(document["visibility"], "without_names")
             self.assertNotIn("global", document)
             records = [record for group in document["requests"] for record in group["records"]]
-            self.assertEqual({(record["key"], record["client"]) for record in records if record["node"] != 1},
-                             {("(hidden)", "(hidden)")})
+            self.assertEqual(
+                {(record["key"], record["client"]) for record in records if record["node"] != 1},
+                {("(hidden)", "(hidden)")},
+            )
             self.assertNotIn("secret", json.dumps([document["members"], document["findings"]]))
 
 

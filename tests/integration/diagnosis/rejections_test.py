@@ -11,15 +11,27 @@ from metrics_support import samples_of, selectors, total
 from wire import Connection, NotSent
 
 # These gauges are measurements or need TLS. A value of 0 would be wrong, and no rule applies increase() to them.
-MEASUREMENTS = {"quorate_certificate_ends_seconds", "quorate_authority_ends_seconds", "quorate_data_age_seconds",
-                "quorate_certificate_warning_seconds", "quorate_authority_warning_seconds",
-                "quorate_peer_round_trip_seconds", "quorate_peer_last_contact_seconds", "quorate_peer_clock_offset_seconds"}
+MEASUREMENTS = {
+    "quorate_certificate_ends_seconds",
+    "quorate_authority_ends_seconds",
+    "quorate_data_age_seconds",
+    "quorate_certificate_warning_seconds",
+    "quorate_authority_warning_seconds",
+    "quorate_peer_round_trip_seconds",
+    "quorate_peer_last_contact_seconds",
+    "quorate_peer_clock_offset_seconds",
+}
 
 
 def missing_series(selectors, samples):
-    return [(name, label, value) for name, labels in selectors if name not in MEASUREMENTS
-            for label, values in (labels or {"": [None]}).items() for value in values
-            if not any(sample == name and have.get(label) == value for sample, have, _ in samples)]
+    return [
+        (name, label, value)
+        for name, labels in selectors
+        if name not in MEASUREMENTS
+        for label, values in (labels or {"": [None]}).items()
+        for value in values
+        if not any(sample == name and have.get(label) == value for sample, have, _ in samples)
+    ]
 
 
 class Rejections(unittest.TestCase):
@@ -39,10 +51,13 @@ class Rejections(unittest.TestCase):
 
         def reported():
             provoke()
-            lines = cluster.quorate("--json", "doctor", env=cluster.operator if cluster[1].tls else None)[1].splitlines()
+            lines = cluster.quorate("--json", "doctor", env=cluster.operator if cluster[1].tls else None)[
+                1
+            ].splitlines()
             found.clear()
             found.update({line["finding"]: line["what"] for line in map(json.loads, lines) if "finding" in line})
             return kind in found
+
         wait_until(reported, 40, lambda: f"no {kind} in {found}\n{cluster.logs()}", interval=0.5)
         return found
 
@@ -50,14 +65,24 @@ class Rejections(unittest.TestCase):
         cluster = self.cluster(2)
         cluster.serve_etcd()  # The series of the etcd port exist only while it is on.
         node = self.start(cluster)[1]
-        wait_until(lambda: any(name == "quorate_keys" for name, _, _ in samples_of(node)), 40, "the keys are not counted")
+        wait_until(
+            lambda: any(name == "quorate_keys" for name, _, _ in samples_of(node)), 40, "the keys are not counted"
+        )
         samples = samples_of(node)
         self.assertEqual(missing_series(selectors(), samples), [])
         stages = "quorate_request_stage_seconds_count"
-        self.assertEqual({(labels["outcome"], labels["stage"]): value for name, labels, value in samples
-                          if name == stages and labels["operation"] == "put"},
-                         {(outcome, stage): 0 for outcome in ("done", "late")
-                          for stage in ("queue", "sync", "quorum", "apply", "reply")})
+        self.assertEqual(
+            {
+                (labels["outcome"], labels["stage"]): value
+                for name, labels, value in samples
+                if name == stages and labels["operation"] == "put"
+            },
+            {
+                (outcome, stage): 0
+                for outcome in ("done", "late")
+                for stage in ("queue", "sync", "quorum", "apply", "reply")
+            },
+        )
         self.assertLess(len(samples), 2500)
         self.assertEqual(missing_series([(stages, {"operation": ["scan"]})], samples), [(stages, "operation", "scan")])
 
@@ -70,13 +95,25 @@ class Rejections(unittest.TestCase):
 
         waiting = other.spares[0]
         waiting.start()
-        for member, port, kind, reason in ((2, waiting.peer_port, "WRONG CLUSTER", "is waiting to join another cluster"),
-                                           (3, other[1].peer_port, "WRONG CLUSTER", "belongs to another cluster"),
-                                           (4, free_ports(1)[0], "NEVER STARTED", "has never been reached")):
+        for member, port, kind, reason in (
+            (2, waiting.peer_port, "WRONG CLUSTER", "is waiting to join another cluster"),
+            (3, other[1].peer_port, "WRONG CLUSTER", "belongs to another cluster"),
+            (4, free_ports(1)[0], "NEVER STARTED", "has never been reached"),
+        ):
             output = cluster.directory / f"add{member}.log"
             with open(output, "wb") as log:
-                adding = subprocess.Popen([BIN / "quorate", "--endpoints", cluster.endpoints(), "member", "add",
-                                           f"{member}=127.0.0.1:{port}"], stdout=log, stderr=log)
+                adding = subprocess.Popen(
+                    [
+                        BIN / "quorate",
+                        "--endpoints",
+                        cluster.endpoints(),
+                        "member",
+                        "add",
+                        f"{member}=127.0.0.1:{port}",
+                    ],
+                    stdout=log,
+                    stderr=log,
+                )
             self.addCleanup(adding.wait)
             self.addCleanup(adding.kill)
             self.assertIn(reason, self.wait_for_finding(cluster, kind)[kind])
@@ -101,14 +138,20 @@ class Rejections(unittest.TestCase):
             Connection(node.address)
         with socket.create_connection(node.address):  # a TCP health check is not a TLS failure
             pass
-        self.assertEqual({labels["cause"]: value for name, labels, value in samples_of(node)
-                          if name == "quorate_rejections_total" and labels["cause"] in ("tls", "permission", "authentication")},
-                         {"tls": 1, "permission": 1, "authentication": 0})
+        self.assertEqual(
+            {
+                labels["cause"]: value
+                for name, labels, value in samples_of(node)
+                if name == "quorate_rejections_total" and labels["cause"] in ("tls", "permission", "authentication")
+            },
+            {"tls": 1, "permission": 1, "authentication": 0},
+        )
 
         def connect_without_tls():
             for _ in range(5):
                 with contextlib.suppress(NotSent):
                     Connection(node.address)
+
         found = self.wait_for_finding(cluster, "TLS FAILURES", connect_without_tls)
         self.assertIn("requires TLS", found["TLS FAILURES"])
         self.assertNotIn("DENIED", found)

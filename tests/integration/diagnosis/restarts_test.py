@@ -10,9 +10,13 @@ from practice_score import ask_doctor, choose_trials, is_false, is_named, kind_o
 class Restarts(unittest.TestCase):
     def test_a_clean_restart_is_an_incident_and_crashes_are_a_finding(self):
         with Cluster(3) as cluster:
+
             def reports(kind, node):
                 def found():
-                    return [line for line in ask_doctor(cluster) if kind_of(line) == kind and line["nodes"] == [node.id]]
+                    return [
+                        line for line in ask_doctor(cluster) if kind_of(line) == kind and line["nodes"] == [node.id]
+                    ]
+
                 return wait_until(found, 30, lambda: f"no {kind}: {ask_doctor(cluster)}", interval=0.3)[0]
 
             cluster.wait_ready()
@@ -45,8 +49,12 @@ class Scoring(unittest.TestCase):
         self.assertFalse(is_false(line, self.INJECTED))
 
     def test_wrong_answers_fail(self):
-        for line in (self.finding("SLOW DISK", [3]), self.finding("CLOCK", [1]), self.finding("NO LEADER", []),
-                     {"incident": "CRASH", "nodes": [3]}):
+        for line in (
+            self.finding("SLOW DISK", [3]),
+            self.finding("CLOCK", [1]),
+            self.finding("NO LEADER", []),
+            {"incident": "CRASH", "nodes": [3]},
+        ):
             self.assertFalse(is_named(*self.INJECTED[0], [line]), line)
             self.assertTrue(is_false(line, self.INJECTED), line)
         self.assertTrue(is_false(self.finding("SLOW DISK", [1], "run `quorate leader move 2`"), self.INJECTED))

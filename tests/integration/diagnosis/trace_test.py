@@ -12,7 +12,9 @@ from metrics_support import parse_metrics
 from support import OK, USAGE, ClusterTest
 from wire import Connection
 
-PRINTED = re.compile(r"quorate\.(\w+) trace (\w+) span (\w+) parent (\w+) start (\d+) end (\d+) attempts (\d+) error none")
+PRINTED = re.compile(
+    r"quorate\.(\w+) trace (\w+) span (\w+) parent (\w+) start (\d+) end (\d+) attempts (\d+) error none"
+)
 
 
 MICROSECOND = 1000  # to which nodes and clients measure
@@ -28,24 +30,39 @@ def traced_put(key, context, deadline_ms):
 
 
 def dropped(node, outcome):
-    return next(value for name, labels, value in parse_metrics(node.http("/metrics")[1])[2]
-                if name == "quorate_spans_total" and labels["outcome"] == outcome)
+    return next(
+        value
+        for name, labels, value in parse_metrics(node.http("/metrics")[1])[2]
+        if name == "quorate_spans_total" and labels["outcome"] == outcome
+    )
 
 
 class Traces(ClusterTest):
     @classmethod
     def setUpClass(cls):
         cls.collector = cls.enterClassContext(Collector())
-        cls.flags = ("--otlp-endpoint", cls.collector.url, "--trace-sample", "0", "--slow-request", "1s",
-                     "--election-timeout", "3s")
+        cls.flags = (
+            "--otlp-endpoint",
+            cls.collector.url,
+            "--trace-sample",
+            "0",
+            "--slow-request",
+            "1s",
+            "--election-timeout",
+            "3s",
+        )
         super().setUpClass()
 
     def trace(self, context, *names):
         """All spans of a trace by name, once these are there."""
+
         def spans():
             found = {span.name: span for span in list(self.collector.spans) if span.trace == context.split("-")[1]}
             return found if set(names) <= set(found) else None
-        return wait_until(spans, 10, lambda: f"no {names} in {self.collector.spans}\n{self.cluster.leader().log_tail()}")
+
+        return wait_until(
+            spans, 10, lambda: f"no {names} in {self.collector.spans}\n{self.cluster.leader().log_tail()}"
+        )
 
     def within(self, inner, outer):
         self.assertLessEqual(outer.start, inner.start, (inner, outer))
@@ -53,8 +70,13 @@ class Traces(ClusterTest):
 
     def test_client_and_server_make_one_tree(self):
         context = traceparent()
-        out = subprocess.run([BIN / "example_spans", self.cluster.endpoints(), context], capture_output=True, text=True,
-                             timeout=60, check=True).stdout
+        out = subprocess.run(
+            [BIN / "example_spans", self.cluster.endpoints(), context],
+            capture_output=True,
+            text=True,
+            timeout=60,
+            check=True,
+        ).stdout
         calls = {match[1]: match for match in PRINTED.finditer(out)}
         spans = self.trace(context, "server.put", "replicate", "apply", "server.get", "confirm", "value")
         for operation in ("put", "get"):
@@ -65,7 +87,13 @@ class Traces(ClusterTest):
             self.assertLessEqual(server.end, int(call[6]) + MICROSECOND)
         self.assertEqual(spans["server.put"].attributes["quorate.key_prefix"], "examples/traced")
         self.assertEqual(spans["server.put"].resource["service.name"], "quorate")
-        for name, outer in (("queue", "put"), ("replicate", "put"), ("apply", "put"), ("confirm", "get"), ("value", "get")):
+        for name, outer in (
+            ("queue", "put"),
+            ("replicate", "put"),
+            ("apply", "put"),
+            ("confirm", "get"),
+            ("value", "get"),
+        ):
             self.assertEqual(spans[name].parent, spans[f"server.{outer}"].id)
             self.within(spans[name], spans[f"server.{outer}"])
 
@@ -75,8 +103,11 @@ class Traces(ClusterTest):
         trace = context.split("-")[1]
 
         def parts():
-            return {span.resource["service.instance.id"]: span for span in list(self.collector.spans)
-                    if span.trace == trace and span.name == "log.sync"}
+            return {
+                span.resource["service.instance.id"]: span
+                for span in list(self.collector.spans)
+                if span.trace == trace and span.name == "log.sync"
+            }
 
         wait_until(lambda: len(parts()) == 3, 10, lambda: f"not of all members: {parts()}")
         spans = self.trace(context, "server.put", "replicate")
@@ -147,6 +178,7 @@ class Traces(ClusterTest):
         def asked_again():
             bodies = [body for _, _, body in collector.requests[before:]]
             return len(set(bodies)) < len(bodies)
+
         wait_until(asked_again, 10, "asked once only")
         collector.status = 200
         wait_until(lambda: leader.log_text().count("trace export succeeded") == 2, 10, "nothing is taken any more")

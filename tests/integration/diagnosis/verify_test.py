@@ -30,7 +30,9 @@ class VerifyTest(ClusterTest):
 
 class OnRequest(VerifyTest):
     def test_a_differing_member_is_named_with_its_keys_and_can_be_repaired(self):
-        self.expect(OK, "import", "--format", "lines", "-", stdin=b"".join(b"key/%05d\tvalue\n" % n for n in range(3000)))
+        self.expect(
+            OK, "import", "--format", "lines", "-", stdin=b"".join(b"key/%05d\tvalue\n" % n for n in range(3000))
+        )
         self.expect(OK, "put", "mortal", "x", "--ttl", "1h")
         self.assertIn(b"identical", self.expect(OK, "verify"))
         node = self.cluster[2]
@@ -51,6 +53,7 @@ class OnRequest(VerifyTest):
         def finding():
             lines = self.quorate("--json", "doctor")[1].splitlines()
             return [one["nodes"] for one in map(json.loads, lines) if one["finding"] == "REPLICA MISMATCH"]
+
         wait_until(lambda: finding() == [[2]], 20, "doctor to name node 2")
         self.expect(OTHER, "doctor")
 
@@ -81,7 +84,9 @@ class OnRequest(VerifyTest):
     def test_a_revoked_session_loses_its_keys(self):
         with wire.Connection(self.cluster.leader().address, timeout=10) as client:
             session = client.write(wire.open_session_command(3_600_000_000), 9000).mod_index
-            self.assertTrue(client.write(wire.in_session(wire.put_command(b"held", b"", attach=True), session, 1), 9000).ok)
+            self.assertTrue(
+                client.write(wire.in_session(wire.put_command(b"held", b"", attach=True), session, 1), 9000).ok
+            )
             self.assertEqual(self.json("session", "revoke", session)["revoked"], 1)
             self.assertEqual(client.write(wire.keep_session_command(session), 9000).code, wire.Code.SESSION_EXPIRED)
         self.expect(NOT_FOUND, "get", "held")
@@ -94,7 +99,9 @@ class Periodic(VerifyTest):
 
     def test_the_leader_finds_a_difference_without_being_asked(self):
         self.expect(OK, "put", "k", "v")
-        wait_until(lambda: all(self.metric(node, "quorate_verified_index") for node in self.cluster), 20, "a periodic check")
+        wait_until(
+            lambda: all(self.metric(node, "quorate_verified_index") for node in self.cluster), 20, "a periodic check"
+        )
         self.assertEqual(self.differing(), [0, 0, 0])
         self.tamper(self.cluster[3], ["put", "intruder", "x"])
         wait_until(lambda: self.differing() == [1, 1, 2], 30, "the periodic check to find node 3")

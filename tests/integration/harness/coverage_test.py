@@ -22,13 +22,23 @@ def write(index, at=0, **fields):
 
 
 def read(index, at, **fields):
-    return {"f": "read", "key": "k", "result": f"v{index}", "revision": index, "level": "strong", "invoked": at,
-            "certificate": {"index": index}, **fields}
+    return {
+        "f": "read",
+        "key": "k",
+        "result": f"v{index}",
+        "revision": index,
+        "level": "strong",
+        "invoked": at,
+        "certificate": {"index": index},
+        **fields,
+    }
 
 
 def rejected(count):
     error = {"code": "UNAVAILABLE", "class": "NOT_EXECUTED"}
-    return [{"f": "write", "key": "k", "value": f"x{i}", "invoked": i, "type": "fail", "error": error} for i in range(count)]
+    return [
+        {"f": "write", "key": "k", "value": f"x{i}", "invoked": i, "type": "fail", "error": error} for i in range(count)
+    ]
 
 
 def fault(name, **fields):
@@ -51,9 +61,21 @@ class CoverageTest(unittest.TestCase):
 
     def judge(self, code, operations, *more, **header):
         """Judges a history as a test does, and checks that `check` agrees."""
-        lines = [{"format": "quorate-history-1", "workload": "register", "nodes": 3, "args": ["test", "--time", "6s"], **header},
-                 *({"op": i, "client": i, "type": "ok", "returned": one["invoked"] + 5, **one}
-                   for i, one in enumerate(operations, 1)), *more, {"end": 7 * SECOND}]
+        lines = [
+            {
+                "format": "quorate-history-1",
+                "workload": "register",
+                "nodes": 3,
+                "args": ["test", "--time", "6s"],
+                **header,
+            },
+            *(
+                {"op": i, "client": i, "type": "ok", "returned": one["invoked"] + 5, **one}
+                for i, one in enumerate(operations, 1)
+            ),
+            *more,
+            {"end": 7 * SECOND},
+        ]
         self.history.write_text("".join(json.dumps(line) + "\n" for line in lines))
         self.said = []
         self.assertEqual(outcome.judge(self.path, say=self.said.append), code, self.said)
@@ -70,8 +92,15 @@ class CoverageTest(unittest.TestCase):
 
 class Verdicts(CoverageTest):
     def test_only_the_faults_that_ran_are_named(self):
-        self.judge(VALID, HEALTHY, fault("halves"), fault("star", missed=True), fault("machine-stalled"),
-                   faults=["halves", "bridge", "star"], left_out=["lossy"])
+        self.judge(
+            VALID,
+            HEALTHY,
+            fault("halves"),
+            fault("star", missed=True),
+            fault("machine-stalled"),
+            faults=["halves", "bridge", "star"],
+            left_out=["lossy"],
+        )
         self.assert_shown("Requested faults that did not run: bridge, star, lossy.")
         self.assertIn("<title>Valid: register under halves –", self.page)
         self.assertIn("The test injected 1 fault: halves.", self.page)
@@ -87,18 +116,26 @@ class Verdicts(CoverageTest):
         self.assertEqual(self.recheck(f"/dev/fd/{reading}")[0], UNKNOWN)
 
     def test_a_run_with_almost_no_success_is_unknown(self):
-        for code, successes, at, failures in ((UNKNOWN, 3, 0, 200), (UNKNOWN, 30, 6 * SECOND, 1), (VALID, 3, 0, 10),
-                                              (VALID, 100, 0, 2500)):
+        for code, successes, at, failures in (
+            (UNKNOWN, 3, 0, 200),
+            (UNKNOWN, 30, 6 * SECOND, 1),
+            (VALID, 3, 0, 10),
+            (VALID, 100, 0, 2500),
+        ):
             with self.subTest(successes=successes, at=at, failures=failures):
                 operations = rejected(failures) + [write(i + 1, at) for i in range(successes)]
                 self.judge(code, operations, fault("kill-all"), faults=["kill-all"])
 
     def test_durability_names_its_crashes(self):
         for lines, result, note in (
-                ([fault("halves"), fault("kill-one", missed=True)], "not checked", "no node restarted after a crash"),
-                ([fault("torn-write"), {"crash": "kill", "node": 1, "at": 5}], "holds",
-                 "tested against SIGKILL ×1, but not against power loss"),
-                ([fault("outage")], "holds", "tested against power loss ×3")):
+            ([fault("halves"), fault("kill-one", missed=True)], "not checked", "no node restarted after a crash"),
+            (
+                [fault("torn-write"), {"crash": "kill", "node": 1, "at": 5}],
+                "holds",
+                "tested against SIGKILL ×1, but not against power loss",
+            ),
+            ([fault("outage")], "holds", "tested against power loss ×3"),
+        ):
             results = self.judge(VALID, HEALTHY, *lines, records_crashes="crash" in lines[-1])
             rows = {one["name"]: (one["result"], one["note"]) for one in results["properties"]}
             self.assertEqual(rows["Durability"], (result, note))
@@ -108,18 +145,25 @@ class Verdicts(CoverageTest):
         self.judge(VALID, HEALTHY, external=True)
         self.assert_shown("Not exercised: unknown")
         self.judge(VALID, HEALTHY)
-        self.assert_shown("Not exercised: a network partition, a crash, power loss. Situations inside the nodes were not")
+        self.assert_shown(
+            "Not exercised: a network partition, a crash, power loss. Situations inside the nodes were not"
+        )
         absent, *others = situations.missing({}, main_only=True)
         (self.path / situations.SAVED).write_text(json.dumps({one.name: 1 for one in others}))
         self.judge(VALID, HEALTHY, fault("kill-all"), {"links": [[1, 2, "cut"]], "at": 0})
         self.assert_shown(f"Not exercised: power loss, {absent.text}.")
 
     def test_a_local_read_is_stale_only_if_it_misses_a_write_of_its_key(self):
-        local = [read(1, 1000 + i, local=True, certificate={"index": 1, "age_us": 5000, "keys_current": True}) for i in range(10)]
+        local = [
+            read(1, 1000 + i, local=True, certificate={"index": 1, "age_us": 5000, "keys_current": True})
+            for i in range(10)
+        ]
         for code, key, stale in ((VALID, "other", 0), (INVALID, "k", 10)):
             results = self.judge(code, [write(1), write(2, key=key), *local])
-            self.assertEqual({level: sum(row["histogram"]["measured"][1:]) for level, row in results["staleness"].items()},
-                             {"strong-local": stale})
+            self.assertEqual(
+                {level: sum(row["histogram"]["measured"][1:]) for level, row in results["staleness"].items()},
+                {"strong-local": stale},
+            )
             history = read_history(self.history)
             figures = staleness.by_level(history, staleness.measure(history), results)
             self.assertEqual({level: row["broken"] for level, row in figures.items()}, {"strong-local": stale})
@@ -130,7 +174,9 @@ class Members(CoverageTest):
     def test_only_a_recovery_from_stored_data_counts_as_a_crash(self):
         (self.path / "log").mkdir()
         ends = ((-9, "", self.path), (0, "", self.path), (-9, "", self.path / "wiped"), (1, "power-loss", self.path))
-        nodes = [mock.Mock(process=mock.Mock(returncode=code), crash_kind=kind, files=files) for code, kind, files in ends]
+        nodes = [
+            mock.Mock(process=mock.Mock(returncode=code), crash_kind=kind, files=files) for code, kind, files in ends
+        ]
         lines = []
         with crashes.recorded(nodes, mock.Mock(emit=lines.append)):
             for node in nodes:
@@ -143,22 +189,32 @@ class Members(CoverageTest):
         nodes[2].status = lambda: {"applied": 1, "disk_full": True}
         nodes[0].status, nodes[1].status = lambda: {"applied": 9, "commit": 9, "leader": 1}, lambda: before
         cluster = mock.MagicMock(nodes=nodes, __iter__=lambda _: iter(nodes))
-        with (mock.patch.multiple(verification, PATIENCE=-1, run_once=lambda *_: verification.Result("incomplete", "")),
-              mock.patch("time.sleep", lambda _: setattr(nodes[1], "status", lambda: after))):
+        with mock.patch.multiple(
+            verification, PATIENCE=-1, run_once=lambda *_: verification.Result("incomplete", "")
+        ), mock.patch("time.sleep", lambda _: setattr(nodes[1], "status", lambda: after)):
             return verification.conclude(plan.Plan("register", simulate=simulate), cluster, healed)[0][0]
 
     def test_a_member_that_never_converges_is_a_violation(self):
-        for status, problem in (({"applied": 4, "leader": 1}, "stays at index 4 of 9"), (None, "does not answer"),
-                                ({"applied": 9}, "knows no leader")):
+        for status, problem in (
+            ({"applied": 4, "leader": 1}, "stays at index 4 of 9"),
+            (None, "does not answer"),
+            ({"applied": 9}, "knows no leader"),
+        ):
             results = {"checkers": [self.conclude(status, status)]}
             self.assertEqual(list(causes.found(results)), [convergence.CAUSE])
             self.assertIn(f"member 2 {problem}", causes.evidence(results, [], convergence.CAUSE))
-            self.assertIn(("Replica convergence", "violated"), [(one.name, one.result) for one in properties.of(results)])
+            self.assertIn(
+                ("Replica convergence", "violated"), [(one.name, one.result) for one in properties.of(results)]
+            )
 
     def test_progress_a_reason_or_real_time_leave_convergence_unknown(self):
         behind = {"applied": 4, "leader": 1}
-        rows = [self.conclude(behind, behind | {"applied": 5}), self.conclude(behind, behind | {"disk_full": True}),
-                self.conclude(behind, behind, simulate=False), self.conclude(behind, behind, healed=False)]
+        rows = [
+            self.conclude(behind, behind | {"applied": 5}),
+            self.conclude(behind, behind | {"disk_full": True}),
+            self.conclude(behind, behind, simulate=False),
+            self.conclude(behind, behind, healed=False),
+        ]
         (self.path / "QUARANTINED").touch()
         self.assertEqual([row["valid"] for row in (*rows, self.conclude(None, None))], ["unknown"] * 5)
 

@@ -30,11 +30,13 @@ class Damage(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         """Leaves a stopped node with tables of all column families."""
+
         def has_separate_values():
             with wire.Connection(cls.node.address, timeout=10) as client:
                 client.put(b"k", random.Random(1).randbytes(8000), 9000)
             cluster.quorate("snapshot", "--node", 1)
             return any(table.family == "values" for table in _tables.tables_in(cls.node.files))
+
         cluster = Cluster(1)
         cls.addClassCleanup(cluster.stop)
         _damage.prepare(cluster)
@@ -78,27 +80,38 @@ class Damage(unittest.TestCase):
         place = _tables.choose_place(self.node.files, random.Random(1))
         before = place.table.path.read_bytes()
         undo = _damage.flipped_bit(self.node, place, random.Random(1))
-        self.assertEqual([at for at, byte in enumerate(place.table.path.read_bytes()) if byte != before[at]], [place.offset])
+        self.assertEqual(
+            [at for at, byte in enumerate(place.table.path.read_bytes()) if byte != before[at]], [place.offset]
+        )
         undo()
         self.assertEqual(place.table.path.read_bytes(), before)
 
     def test_the_blocks_cover_each_table_exactly(self):
         for table in self.tables:
-            self.assertEqual([at for kind in LAYOUT for at in table.blocks.get(kind, ())], list(range(table.path.stat().st_size)))
+            self.assertEqual(
+                [at for kind in LAYOUT for at in table.blocks.get(kind, ())], list(range(table.path.stat().st_size))
+            )
 
     def test_each_kind_of_block_of_each_family_is_chosen(self):
         places = [_tables.choose_place(self.node.files, random.Random(seed)) for seed in range(400)]
         kinds = (*LAYOUT, "first data block", "last data block")
-        self.assertEqual({(place.table.family, place.kind) for place in places},
-                         {(family, kind) for family in ("default", "meta", "values") for kind in kinds} - {("values", "filter")})
+        self.assertEqual(
+            {(place.table.family, place.kind) for place in places},
+            {(family, kind) for family in ("default", "meta", "values") for kind in kinds} - {("values", "filter")},
+        )
 
 
 class Rebuilds(unittest.TestCase):
     def test_each_discarded_database_counts_once(self):
         from_log, installed = rebuilds.SET_ASIDE[0], rebuilds.INSTALLED[0]
         waits = f"{from_log} {rebuilds.AWAITS_SNAPSHOT}"
-        for lines, count in (([installed], 0), ([waits, waits, installed], 1), ([waits, installed, waits], 2),
-                             ([from_log, from_log], 2), ([from_log, installed, rebuilds.REPLACED], 2)):
+        for lines, count in (
+            ([installed], 0),
+            ([waits, waits, installed], 1),
+            ([waits, installed, waits], 2),
+            ([from_log, from_log], 2),
+            ([from_log, installed, rebuilds.REPLACED], 2),
+        ):
             self.assertEqual(rebuilds.count_rebuilds("\n".join(lines)), count, lines)
 
 

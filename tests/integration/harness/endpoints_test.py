@@ -24,10 +24,29 @@ class Running(unittest.TestCase):
 
     def start(self, cluster, *words, ids=()):
         self.out = Path(self.enter(tempfile.TemporaryDirectory(prefix="quorate-endpoints-")))
-        command = [ROOT / "jepsen" / "run", "test", "--endpoints", cluster.endpoints(*ids), "--out", self.out, "--rate", "150",
-                   "--clients", "8", *words]
-        self.process = self.enter(subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True,
-                                                   env={**os.environ, **cluster.environment}, start_new_session=True))
+        command = [
+            ROOT / "jepsen" / "run",
+            "test",
+            "--endpoints",
+            cluster.endpoints(*ids),
+            "--out",
+            self.out,
+            "--rate",
+            "150",
+            "--clients",
+            "8",
+            *words,
+        ]
+        self.process = self.enter(
+            subprocess.Popen(
+                command,
+                stdout=subprocess.PIPE,
+                stderr=subprocess.STDOUT,
+                text=True,
+                env={**os.environ, **cluster.environment},
+                start_new_session=True,
+            )
+        )
         self.addCleanup(self.process.kill)
 
     def history(self):
@@ -35,8 +54,12 @@ class Running(unittest.TestCase):
         return [json.loads(line) for line in path.read_bytes().split(b"\n")[:-1]] if path.exists() else []
 
     def await_lines(self, count, matches):
-        return wait_until(lambda: (lines := list(filter(matches, self.history())))[count - 1:] and lines, 60,
-                          "the history lacks the expected lines", interval=0.3)
+        return wait_until(
+            lambda: (lines := list(filter(matches, self.history())))[count - 1 :] and lines,
+            60,
+            "the history lacks the expected lines",
+            interval=0.3,
+        )
 
     def interrupt(self):
         """Like Ctrl-C in a terminal."""
@@ -62,7 +85,9 @@ class BesideAnotherWriter(Running):
             self.written.add(key)
 
     def assert_only_foreign_keys(self, cluster):
-        self.assertEqual(cluster.quorate("scan")[1].decode().splitlines(), [f"{key}\tforeign" for key in sorted(self.written)])
+        self.assertEqual(
+            cluster.quorate("scan")[1].decode().splitlines(), [f"{key}\tforeign" for key in sorted(self.written)]
+        )
 
     def test_a_leader_kill_is_valid_and_reported(self):
         cluster = self.enter(Cluster(3))
@@ -108,7 +133,9 @@ class BesideAnotherWriter(Running):
         term = buggy.says("term")
         cluster.network.partition([1], [2, 3])
         newer = self.await_lines(1, lambda line: line.get("certificate", {}).get("entry_term", 0) > term)[0]
-        self.await_lines(1, lambda line: line.get("certificate", {}).get("node") == 1 and line["invoked"] > newer["returned"])
+        self.await_lines(
+            1, lambda line: line.get("certificate", {}).get("node") == 1 and line["invoked"] > newer["returned"]
+        )
         cluster.network.heal()
         self.write(cluster)
         self.interrupt()
@@ -125,15 +152,21 @@ class AsARestrictedUser(Running):
         self.enter(cluster).wait_ready()
         cluster.restrict()
         cluster.administer("role", "set", "clients", "--grant", "read:a/", "--grant", "read,write,watch:team/")
-        for words, code, message in ((("-w", "transact"), UNAVAILABLE, "needs history"),
-                                     (("-w", "set", "--prefix", "a/"), UNAVAILABLE, "--grant read,write:a/"),
-                                     (("-w", "set", "-n", "kill"), USAGE, "cannot be injected")):
+        for words, code, message in (
+            (("-w", "transact"), UNAVAILABLE, "needs history"),
+            (("-w", "set", "--prefix", "a/"), UNAVAILABLE, "--grant read,write:a/"),
+            (("-w", "set", "-n", "kill"), USAGE, "cannot be injected"),
+        ):
             self.start(cluster, *words)
             self.assertIn(message, self.finish(code))
         cluster.enable_history("team/past/")
-        for name in sorted(one.name for one in plan.workloads().values() if not (one.has_own_clients or one.expected_invalid)):
+        for name in sorted(
+            one.name for one in plan.workloads().values() if not (one.has_own_clients or one.expected_invalid)
+        ):
             with self.subTest(name):
-                self.start(cluster, "-w", name, "--time", "1", "--timeout", "5s", "--clients", "3", "--read", "strong-local")
+                self.start(
+                    cluster, "-w", name, "--time", "1", "--timeout", "5s", "--clients", "3", "--read", "strong-local"
+                )
                 self.finish(VALID)
                 self.assertEqual(cluster.quorate("scan", "--prefix", "team/", "--count")[1], b"0\n")
                 self.assertNotIn("DENIED", cluster[1].log_text())
@@ -143,10 +176,22 @@ class Prefixes(unittest.TestCase):
     def test_the_parent_has_all_permissions(self):
         def grant(*permissions, **keys):
             return {name: name in permissions for name in ("read", "write", "watch")} | keys
-        access = {"enforced": True, "administers": False, "roles": [
-            {"grants": [grant("read", prefix=""), grant("write", prefix="long/")]},
-            {"grants": [], "ranges": [grant("write", key="k"), grant("write", first="b", last="ba"),
-                                      grant("write", "watch", first="longer/", last="longer0")]}]}
+
+        access = {
+            "enforced": True,
+            "administers": False,
+            "roles": [
+                {"grants": [grant("read", prefix=""), grant("write", prefix="long/")]},
+                {
+                    "grants": [],
+                    "ranges": [
+                        grant("write", key="k"),
+                        grant("write", first="b", last="ba"),
+                        grant("write", "watch", first="longer/", last="longer0"),
+                    ],
+                },
+            ],
+        }
         self.assertRegex(remote_prefix.choose(access, ["read", "write"], None), "^long/quorate-test-")
         self.assertRegex(remote_prefix.choose(access, ["write", "watch"], None), "^longer/quorate-test-")
         self.assertRegex(remote_prefix.choose(access, ["write"], "long/x/"), "^long/x/quorate-test-")
@@ -159,8 +204,22 @@ class Outages(unittest.TestCase):
         """Of one read in each of ten seconds."""
         with tempfile.NamedTemporaryFile("w") as file:
             for i in range(10):
-                print(json.dumps({"op": i, "client": 0, "f": "read", "level": "bounded", "type": "fail" if i in failing else "ok",
-                                  "invoked": i * SECOND, "returned": i * SECOND + latency, **fields}), file=file, flush=True)
+                print(
+                    json.dumps(
+                        {
+                            "op": i,
+                            "client": 0,
+                            "f": "read",
+                            "level": "bounded",
+                            "type": "fail" if i in failing else "ok",
+                            "invoked": i * SECOND,
+                            "returned": i * SECOND + latency,
+                            **fields,
+                        }
+                    ),
+                    file=file,
+                    flush=True,
+                )
             found = observed.of(read_history(file.name))["unavailable"]["bounded"]
         return [(one["at"] // SECOND, one["until"] // SECOND, one["recovered"]) for one in found]
 

@@ -14,22 +14,34 @@ SCENARIOS = [scenarios.of_seed(seed) for seed in range(1, 101)]
 
 
 def sample(node, received, appended, last_index=10, writes=5):
-    return {"f": "node", "node": node, "term": 2, "leader": 1, "received": received, "appended": appended,
-            "last_index": last_index, "writes": writes}
+    return {
+        "f": "node",
+        "node": node,
+        "term": 2,
+        "leader": 1,
+        "received": received,
+        "appended": appended,
+        "last_index": last_index,
+        "writes": writes,
+    }
 
 
 def journal(**changes):
     """A valid journal at the limit of each rule, with `changes` to the named entries."""
-    entries = {"leader_before": sample(1, 0, 500), "follower_before": sample(2, 9000, 500),
-               "call": {"f": "call", "who": "http", "call": "put", "key": "k", "invoked": SECOND, "error": ""},
-               "hold": {"f": "hold", "who": "native", "what": "lock", "held": True},
-               "probe": {"f": "probe", "node": 2, "error": ""},
-               "pool": {"f": "pool", "node": 2, "left": {}},
-               "slow": {"f": "call", "who": "json", "call": "fetch", "key": "crowd/1", "invoked": SECOND, "error": ""},
-               "executed": {"f": "executed", "key": "crowd/1", "count": 1},
-               "prefix": {"f": "global", "prefix": "global/"},
-               "announced": {"f": "call", "who": "etcd", "call": "put", "key": "global/k", "invoked": SECOND, "error": ""},
-               "leader": sample(1, 0, 1500, last_index=162, writes=105), "follower": sample(2, 10_300, 1500)}
+    entries = {
+        "leader_before": sample(1, 0, 500),
+        "follower_before": sample(2, 9000, 500),
+        "call": {"f": "call", "who": "http", "call": "put", "key": "k", "invoked": SECOND, "error": ""},
+        "hold": {"f": "hold", "who": "native", "what": "lock", "held": True},
+        "probe": {"f": "probe", "node": 2, "error": ""},
+        "pool": {"f": "pool", "node": 2, "left": {}},
+        "slow": {"f": "call", "who": "json", "call": "fetch", "key": "crowd/1", "invoked": SECOND, "error": ""},
+        "executed": {"f": "executed", "key": "crowd/1", "count": 1},
+        "prefix": {"f": "global", "prefix": "global/"},
+        "announced": {"f": "call", "who": "etcd", "call": "put", "key": "global/k", "invoked": SECOND, "error": ""},
+        "leader": sample(1, 0, 1500, last_index=162, writes=105),
+        "follower": sample(2, 10_300, 1500),
+    }
     return [{"at": (1 + DEADLINE) * SECOND, **entry, **changes.get(name, {})} for name, entry in entries.items()]
 
 
@@ -42,15 +54,24 @@ class Rules(unittest.TestCase):
         self.assertEqual(not_valid(journal()), {})
 
     def test_each_rule_fails_alone(self):
-        for rule, changes in (("served", {"call": {"error": "status 503"}}), ("served", {"call": {"invoked": SECOND - 1}}),
-                              ("held", {"hold": {"held": False}}), ("ready", {"probe": {"error": "status 503"}}),
-                              ("leader", {"follower": {"leader": 0}}), ("leader", {"leader": {"term": 3}}),
-                              ("entries", {"leader": {"last_index": 163}}), ("entries", {"leader": {"writes": 104}}),
-                              ("entries", {"announced": {"call": "get"}}), ("entries", {"prefix": {"prefix": "other/"}}),
-                              ("answered", {"executed": {"count": 2}}), ("answered", {"executed": {"count": 0}}),
-                              ("answered", {"slow": {"declined": True}}), ("drained", {"pool": {"left": {"reserve": 1}}}),
-                              ("copies", {"follower": {"received": 10_301}}),
-                              ("copies", {"follower": {"received": 20_000, "appended": 500}})):
+        for rule, changes in (
+            ("served", {"call": {"error": "status 503"}}),
+            ("served", {"call": {"invoked": SECOND - 1}}),
+            ("held", {"hold": {"held": False}}),
+            ("ready", {"probe": {"error": "status 503"}}),
+            ("leader", {"follower": {"leader": 0}}),
+            ("leader", {"leader": {"term": 3}}),
+            ("entries", {"leader": {"last_index": 163}}),
+            ("entries", {"leader": {"writes": 104}}),
+            ("entries", {"announced": {"call": "get"}}),
+            ("entries", {"prefix": {"prefix": "other/"}}),
+            ("answered", {"executed": {"count": 2}}),
+            ("answered", {"executed": {"count": 0}}),
+            ("answered", {"slow": {"declined": True}}),
+            ("drained", {"pool": {"left": {"reserve": 1}}}),
+            ("copies", {"follower": {"received": 10_301}}),
+            ("copies", {"follower": {"received": 20_000, "appended": 500}}),
+        ):
             with self.subTest(changes):
                 self.assertEqual(not_valid(journal(**changes)), {rule: False})
 
@@ -70,11 +91,16 @@ class Rules(unittest.TestCase):
             self.assertEqual(set(left(idle | {purpose: size + 1024})), {purpose})
 
     def test_a_rule_without_evidence_is_unknown(self):
-        self.assertEqual(not_valid([]), dict.fromkeys(("served", "held", "leader", "ready", "drained", "entries"), "unknown"))
+        self.assertEqual(
+            not_valid([]), dict.fromkeys(("served", "held", "leader", "ready", "drained", "entries"), "unknown")
+        )
         self.assertEqual(not_valid(journal(follower={"received": 9000})), {"copies": "unknown"})
 
     def test_copies_are_not_checked_on_a_release_without_the_metric(self):
-        older = [{name: value for name, value in entry.items() if name not in ("received", "appended")} for entry in journal()]
+        older = [
+            {name: value for name, value in entry.items() if name not in ("received", "appended")}
+            for entry in journal()
+        ]
         self.assertEqual(not_valid(older), {})
         self.assertEqual([row["name"] for row in checker.check(older, DEADLINE) if not row["checked"]], ["copies"])
 
@@ -100,14 +126,17 @@ class Loads(unittest.TestCase):
 
     def test_a_round_has_one_burst_and_a_stream_of_a_third(self):
         for scenario, callers in self.scripts.items():
-            cost = sum(call.cost for caller in callers for call in caller.calls if call.due < script.START + script.ROUND)
+            cost = sum(
+                call.cost for caller in callers for call in caller.calls if call.due < script.START + script.ROUND
+            )
             self.assertLessEqual(cost, (3 + script.ROUND / 3) * scenario.capacity, scenario)
 
     def test_every_port_gets_all_its_operations_and_sizes(self):
         seen = collections.defaultdict(set)
         for caller in (caller for callers in self.scripts.values() for caller in callers):
             seen[caller.port, min(caller.depth, script.PIPELINE_DEPTH)].update(
-                *((call.operation, call.size) for call in caller.calls))
+                *((call.operation, call.size) for call in caller.calls)
+            )
         for port in scenarios.PORTS:
             wanted = {1, MAX_VALUE_BYTES, *(name for name, one in scenarios.OPERATIONS.items() if port in one.ports)}
             for depth in (1, script.PIPELINE_DEPTH):
@@ -118,7 +147,9 @@ class Loads(unittest.TestCase):
             together = collections.Counter(call.due for call in calls_of(callers))
             stream = [call for call in calls_of(callers) if call.work and together[call.due] == 1]
             for call, following in zip(stream, stream[1:]):
-                self.assertLessEqual(3 * call.work * scenario.commit_round_trip, following.due - call.due + 1e-9, scenario)
+                self.assertLessEqual(
+                    3 * call.work * scenario.commit_round_trip, following.due - call.due + 1e-9, scenario
+                )
 
     def test_a_load_above_the_ceiling_exceeds_it(self):
         for scenario in (scenarios.of_seed(seed, above_ceiling=True) for seed in range(1, 11)):
@@ -138,17 +169,28 @@ class Loads(unittest.TestCase):
     def test_crowds_have_every_transport_and_reply(self):
         crowded = [one for one in map(scenarios.of_seed, range(1, 501)) if one.crowd]
         self.assertEqual({cell for one in crowded for cell in one.crowd.cells}, set(load.CELLS))
-        self.assertEqual({transport for one in crowded for transport, reply in one.crowd.cells
-                          if one.crowd.compacts and reply in load.WRITES}, set(load.TRANSPORTS))
+        self.assertEqual(
+            {
+                transport
+                for one in crowded
+                for transport, reply in one.crowd.cells
+                if one.crowd.compacts and reply in load.WRITES
+            },
+            set(load.TRANSPORTS),
+        )
         self.assertEqual({0 < one.max_database_bytes < load.TOTAL_BYTES for one in crowded if one.crowd.keyed}, {True})
 
     def test_a_release_gets_only_the_features_that_it_has(self):
         call = script.Call(0, "local-get", "k", 0, "key")
-        self.assertEqual([(one.operation, one.idempotency_key) for one in map(call.at_version, (16, 17, 18))],
-                         [("get", ""), ("get", "key"), ("local-get", "key")])
+        self.assertEqual(
+            [(one.operation, one.idempotency_key) for one in map(call.at_version, (16, 17, 18))],
+            [("get", ""), ("get", "key"), ("local-get", "key")],
+        )
         crowd = load.Crowd(((load.GRPC, load.STREAM),), 1, 1, 1, keyed=True)
-        self.assertEqual([(one.cells[0][1], one.keyed) for one in map(crowd.at_version, (16, 17, 19))],
-                         [(load.LIST, False), (load.LIST, True), (load.STREAM, True)])
+        self.assertEqual(
+            [(one.cells[0][1], one.keyed) for one in map(crowd.at_version, (16, 17, 19))],
+            [(load.LIST, False), (load.LIST, True), (load.STREAM, True)],
+        )
 
     def test_a_shorter_test_has_the_same_beginning(self):
         for short, long in zip(script.write(SCENARIOS[0], 4), self.scripts[SCENARIOS[0]], strict=True):
@@ -157,8 +199,11 @@ class Loads(unittest.TestCase):
 
 class Plans(unittest.TestCase):
     def test_other_conditions_are_rejected(self):
-        for options, advice in (({"simulate": False}, "--simulate"), ({"nemeses": ["halves"]}, "faults"),
-                                ({"secure": True}, "--secure")):
+        for options, advice in (
+            ({"simulate": False}, "--simulate"),
+            ({"nemeses": ["halves"]}, "faults"),
+            ({"secure": True}, "--secure"),
+        ):
             with self.assertRaisesRegex(HarnessError, advice):
                 plans.check(plans.Plan("everyday", **{"simulate": True, **options}), ())
 

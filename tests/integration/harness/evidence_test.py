@@ -19,8 +19,10 @@ def missed(cluster, name, meanwhile=lambda: None):
     fault = nemesis.REGISTRY[name]()
     begin, lines = fault.begin, []
     fault.begin = lambda: (begin(), meanwhile())[0]
-    with (mock.patch.dict(nemesis.REGISTRY, {name: lambda: fault}),
-          nemesis.Runner(cluster, [nemesis.Event(0, 0, name, "1")], lines.append) as runner):
+    with (
+        mock.patch.dict(nemesis.REGISTRY, {name: lambda: fault}),
+        nemesis.Runner(cluster, [nemesis.Event(0, 0, name, "1")], lines.append) as runner,
+    ):
         runner.wait()
     assert not runner.errors, runner.errors
     return next(line for line in lines if "fault" in line).get("missed", False)
@@ -48,7 +50,9 @@ class Faults(unittest.TestCase):
         cluster = self.hooked_cluster(lambda library: library.write_text("not a library"))
         self.assertRaisesRegex(ClusterError, "node 1 has not loaded .*My Projects", cluster.check_preloads)
         for name in ("slow-syncs", "boot-rate", "apply-pauses", "file-hang", "torn-write"):
-            self.assertTrue(missed(cluster, name, lambda: cluster[1].running and cluster.administer("put", "k", "v")), name)
+            self.assertTrue(
+                missed(cluster, name, lambda: cluster[1].running and cluster.administer("put", "k", "v")), name
+            )
 
     def test_a_signal_needs_a_process(self):
         with Cluster(1) as cluster:
@@ -85,12 +89,21 @@ class Causes(unittest.TestCase):
 
     def test_the_last_error_is_found_among_other_lines(self):
         error, info = (f"2027-01-01T00:00:00.000Z {level:<7} node=1 term=2 an {level}\n" for level in ("error", "info"))
-        for log, found in ((info, ""), (error + info, "an error"), (error + "a.cc:1: broken\n\n" + info, "a.cc:1: broken")):
+        for log, found in (
+            (info, ""),
+            (error + info, "an error"),
+            (error + "a.cc:1: broken\n\n" + info, "a.cc:1: broken"),
+        ):
             self.assertEqual(failure_text.last_error(log), found)
 
     def test_only_a_crash_of_the_clients_is_a_violation(self) -> None:
         runner, recording = mock.Mock(divergences=[], intrusions=[]), mock.Mock(error=None)
-        for code, valid in ((-signal.SIGABRT, False), (-signal.SIGSEGV, False), (-signal.SIGKILL, "unknown"), (None, "unknown")):
+        for code, valid in (
+            (-signal.SIGABRT, False),
+            (-signal.SIGSEGV, False),
+            (-signal.SIGKILL, "unknown"),
+            (None, "unknown"),
+        ):
             rows = test._findings(plan.Plan("register", endpoints="host:1"), None, runner, mock.Mock(), code, recording)
             self.assertEqual([(row["name"], row["valid"]) for row in rows], [("clients", valid)])
 
@@ -107,15 +120,19 @@ class Causes(unittest.TestCase):
             stdout.write(json.dumps({"index": 7, "differing_members": [2], "differences": [{"name": "k"}]}).encode())
             yield 0
             return _story.VERIFY_DIFFERENT
-        with (mock.patch.object(_story, "run_command", verify),
-              self.assertRaisesRegex(nemesis.Divergence, r"members \[2\] differ at index 7: k")):
+
+        with mock.patch.object(_story, "run_command", verify), self.assertRaisesRegex(
+            nemesis.Divergence, r"members \[2\] differ at index 7: k"
+        ):
             list(_story.Story().members_agree())
 
     def test_a_nested_field_of_an_etcd_reply_is_named(self):
         record, request = model.Record(b"k", lease=7), {"success": [{"request_range": {"key": b"k"}}]}
         expected, _ = model.execute("txn", request, {b"k": record}, 1)
-        self.assertEqual(Comparison().describe("reply", expected, (True, [([record._replace(lease=0)], 1, False)])),
-                         "reply.responses[0].kvs[0].lease is 0 instead of 7")
+        self.assertEqual(
+            Comparison().describe("reply", expected, (True, [([record._replace(lease=0)], 1, False)])),
+            "reply.responses[0].kvs[0].lease is 0 instead of 7",
+        )
 
 
 if __name__ == "__main__":

@@ -7,7 +7,19 @@ import unittest
 from unittest import mock
 
 from harness.health import checker, prober
-from harness.health.checker import DECLINED, FAILED, QUEUED, READY, SECOND, SERVED, SILENT, Sample, UNREADY, WRITE, WRITTEN
+from harness.health.checker import (
+    DECLINED,
+    FAILED,
+    QUEUED,
+    READY,
+    SECOND,
+    SERVED,
+    SILENT,
+    Sample,
+    UNREADY,
+    WRITE,
+    WRITTEN,
+)
 from harness.health.link_meter import LinkMeter
 from net import Condition, OK
 from report import causes, properties
@@ -18,7 +30,11 @@ TENTH = SECOND // 10
 def series(probe, *runs, node=1, port="HTTP"):
     """Each run is a result and its seconds. A sample starts every half second, and takes a tenth."""
     results = [result for result, seconds in runs for _ in range(int(2 * seconds))]
-    return [Sample(node, port, probe, 5 * i * TENTH, (5 * i + 1) * TENTH, result) for i, result in enumerate(results) if result]
+    return [
+        Sample(node, port, probe, 5 * i * TENTH, (5 * i + 1) * TENTH, result)
+        for i, result in enumerate(results)
+        if result
+    ]
 
 
 def found(*samples, stalls=()):
@@ -31,7 +47,9 @@ class Rules(unittest.TestCase):
 
     def test_a_ready_node_may_fail_for_less_than_five_seconds(self):
         self.assertEqual(found(self.ready, series(WRITE, (WRITTEN, 2), (FAILED, 5), (WRITTEN, 3))), [])
-        self.assertEqual(found(self.ready, series(WRITE, (WRITTEN, 2), (FAILED, 5.5), (WRITTEN, 2))), ["ready-but-failing"])
+        self.assertEqual(
+            found(self.ready, series(WRITE, (WRITTEN, 2), (FAILED, 5.5), (WRITTEN, 2))), ["ready-but-failing"]
+        )
 
     def test_a_serving_node_may_be_unready_for_less_than_five_seconds(self):
         serving = series(WRITE, (SERVED, 10))
@@ -43,7 +61,9 @@ class Rules(unittest.TestCase):
             self.assertEqual(found(series("/readyz", (UNREADY, 10)), series(WRITE, (result, 10))), [])
 
     def test_only_the_overlap_counts(self):
-        self.assertEqual(found(series("/readyz", (READY, 7), (UNREADY, 3)), series(WRITE, (WRITTEN, 3), (FAILED, 7))), [])
+        self.assertEqual(
+            found(series("/readyz", (READY, 7), (UNREADY, 3)), series(WRITE, (WRITTEN, 3), (FAILED, 7))), []
+        )
 
     def test_any_other_result_or_a_gap_ends_a_period(self):
         for other in ((UNREADY, 0.5), (SILENT, 0.5), (None, 1)):
@@ -52,7 +72,9 @@ class Rules(unittest.TestCase):
             self.assertEqual(found(self.ready, series(WRITE, (FAILED, 4.5), other, (FAILED, 4.5))), [])
 
     def test_two_writes_that_time_out_are_a_violation_but_one_is_not(self):
-        first, second = (round((deadline + prober.REPLY_TIME) * SECOND) for deadline in (prober.DEADLINE, prober.RETRY_DEADLINE))
+        first, second = (
+            round((deadline + prober.REPLY_TIME) * SECOND) for deadline in (prober.DEADLINE, prober.RETRY_DEADLINE)
+        )
         writes = [Sample(1, "HTTP", WRITE, 0, first, FAILED), Sample(1, "HTTP", WRITE, first, first + second, FAILED)]
         self.assertEqual(found(self.ready, writes), ["ready-but-failing"])
         self.assertEqual(found(self.ready, writes[1:]), [])
@@ -63,7 +85,9 @@ class Rules(unittest.TestCase):
 
     def test_each_endpoint_is_compared_with_its_own_node_and_port(self):
         for elsewhere in ({"node": 2}, {"port": "etcd"}):
-            self.assertEqual(found(self.ready, series(WRITE, (WRITTEN, 10)), series(WRITE, (FAILED, 10), **elsewhere)), [])
+            self.assertEqual(
+                found(self.ready, series(WRITE, (WRITTEN, 10)), series(WRITE, (FAILED, 10), **elsewhere)), []
+            )
 
     def test_a_frozen_cluster_excuses_the_etcd_port_too(self):
         etcd = series("/health", (READY, 10), port="etcd") + series(WRITE, (FAILED, 10), port="etcd")
@@ -72,8 +96,12 @@ class Rules(unittest.TestCase):
 
     def test_only_a_narrow_link_that_stays_full_excuses_a_write(self):
         narrow, slow = (Condition(kind, bytes_per_second=1000) for kind in ("narrow", "slow"))
-        for before, after, carried, excused in ((narrow, narrow, 1900, True), (narrow, narrow, 900, False),
-                                                (narrow, OK, 1900, False), (slow, slow, 1900, False)):
+        for before, after, carried, excused in (
+            (narrow, narrow, 1900, True),
+            (narrow, narrow, 900, False),
+            (narrow, OK, 1900, False),
+            (slow, slow, 1900, False),
+        ):
             network = mock.Mock()
             network.state.side_effect = [{(1, 2): before}, {(1, 2): after}]
             network.carried_bytes.side_effect = [5000, 5000 + carried]
@@ -81,10 +109,16 @@ class Rules(unittest.TestCase):
                 self.assertEqual(LinkMeter(network).saw_full_link(), excused, (before, after, carried))
 
     def test_replies_are_classified_by_status_and_code(self):
-        for status, body, result in ((200, "{}", WRITTEN), (404, '{"error":{"code":"KEY_NOT_FOUND"}}', WRITTEN),
-                                     (503, '{"error":{"code":"FROZEN"}}', DECLINED), (429, '{"error":"no space"}', DECLINED),
-                                     (507, '{"error":{"code":"DISK_FULL"}}', DECLINED), (404, "not found", FAILED),
-                                     (503, '{"error":{"code":"NO_LEADER"}}', FAILED), (0, "timed out", FAILED)):
+        for status, body, result in (
+            (200, "{}", WRITTEN),
+            (404, '{"error":{"code":"KEY_NOT_FOUND"}}', WRITTEN),
+            (503, '{"error":{"code":"FROZEN"}}', DECLINED),
+            (429, '{"error":"no space"}', DECLINED),
+            (507, '{"error":{"code":"DISK_FULL"}}', DECLINED),
+            (404, "not found", FAILED),
+            (503, '{"error":{"code":"NO_LEADER"}}', FAILED),
+            (0, "timed out", FAILED),
+        ):
             self.assertEqual(prober.write_result(status, body)[0], result, body)
 
     def test_a_violation_is_a_property_and_a_headline_of_the_report(self):
@@ -92,7 +126,9 @@ class Rules(unittest.TestCase):
         results = {"valid": False, "checkers": [row], "violations": row["listed"]}
         self.assertIn("/readyz on the HTTP port of node 1 reported ready for 9.6 s", row["detail"])
         self.assertEqual(causes.found(results), {"ready-but-failing": {"health": 1}})
-        self.assertIn(("Accurate health checks", "violated"), [(one.name, one.result) for one in properties.of(results)])
+        self.assertIn(
+            ("Accurate health checks", "violated"), [(one.name, one.result) for one in properties.of(results)]
+        )
 
 
 class Probing(unittest.TestCase):
@@ -114,8 +150,13 @@ class Probing(unittest.TestCase):
 
     def test_a_write_contradicts_an_unready_endpoint_unless_it_spans_an_election(self):
         led = {"term": 2, "leader": 1}
-        for before, after, result in ((led, led, SERVED), (None, led, SERVED), (led, None, SERVED),
-                                      (led, led | {"term": 3}, WRITTEN), (led | {"leader": 0}, led, WRITTEN)):
+        for before, after, result in (
+            (led, led, SERVED),
+            (None, led, SERVED),
+            (led, None, SERVED),
+            (led, led | {"term": 3}, WRITTEN),
+            (led | {"leader": 0}, led, WRITTEN),
+        ):
             self.assertEqual(self.result_of_write(before, after), result, (before, after))
 
 

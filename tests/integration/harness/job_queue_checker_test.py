@@ -7,8 +7,13 @@ from harness.job_queue import checker, settings, timed_checks
 from harness.neighbours.health import Health, SECOND
 
 HEALTHY = Health([], 0)
-RUNNING = {"count/added": ["2", 6, 0], "count/completed": ["1", 7, 0], "done/a": ["1", 7, 0], "pending/b": ["new", 6, 0],
-           "claim/b": ["running", 8, 99]}
+RUNNING = {
+    "count/added": ["2", 6, 0],
+    "count/completed": ["1", 7, 0],
+    "done/a": ["1", 7, 0],
+    "pending/b": ["new", 6, 0],
+    "claim/b": ["running", 8, 99],
+}
 FINAL = {"count/added": ["2", 6, 0], "count/completed": ["2", 9, 0], "done/a": ["1", 7, 0], "done/b": ["1", 9, 0]}
 JOURNAL = {
     "offer a": {"f": "offer", "job": "a", "token": 3, "result": "ok", "revision": 5},
@@ -23,33 +28,36 @@ JOURNAL = {
     "holder": {"f": "holder", "lock": "l", "holder": "a1", "invoked": 5 * SECOND},
     "password": {"f": "password", "started": 0},
     **{name: {"f": "report", "activity": name, "denied": True, "detail": ""} for name in timed_checks.ACTIVITIES},
-    "login": {"f": "login", "accepted": True}}
+    "login": {"f": "login", "accepted": True},
+}
 REMOVED = {"f": "removed"}
 OVERFULL = RUNNING | {f"pending/{number}": ["new", 6, 0] for number in range(5)} | {"count/added": ["7", 6, 0]}
 # The checker, a part of its sentence, and the entry with its changed fields.
-BUGS = (("jobs", "not completed", "offer c", {"result": "ok", "revision": 6}),
-        ("jobs", "not completed", "complete", {"job": "c"}),
-        ("jobs", "not completed", "final", {"items": RUNNING}),
-        ("jobs", "2 times", "final", {"items": FINAL | {"done/b": ["2", 9, 0]}}),
-        ("jobs", "2 times", "new", JOURNAL["complete"]),
-        ("jobs", "never added", "offer b", {"result": "fail"}),
-        ("jobs", "former leader", "offer b", {"result": "ok", "revision": 6}),
-        ("renewals", "expired", "Update", {"found": False}),
-        ("renewals", "permanent", "Transact", {"expires": False}),
-        ("audits", "added jobs", "audit", {"items": RUNNING | {"count/added": ["1", 6, 0]}}),
-        ("audits", "completed jobs", "audit", {"items": RUNNING | {"count/completed": ["2", 6, 0]}}),
-        ("audits", "capacity", "audit", {"items": OVERFULL}),
-        ("audits", "both", "audit", {"items": RUNNING | {"pending/a": ["new", 5, 0], "count/added": ["3", 6, 0]}}),
-        ("audits", "not pending", "audit", {"items": RUNNING | {"claim/a": ["running", 6, 99]}}),
-        ("audits", "no lease", "audit", {"items": RUNNING | {"claim/b": ["running", 8, 0]}}),
-        ("mirror", "differs", "copy", {"items": RUNNING}),
-        ("mirror", "went back", "new", JOURNAL["copy"] | {"revision": 8}),
-        ("mirror", "never reached", "copy", {"revision": 8}),
-        ("releases", "still held", "holder", {"invoked": 7 * SECOND}),
-        *(("denials", "never reported", name, REMOVED) for name in timed_checks.ACTIVITIES),
-        ("denials", "instead of", "lease keeper", {"denied": False}),
-        ("denials", "took 10.0 s", "session", {"at": 11 * SECOND}),
-        ("denials", "not accepted", "login", {"accepted": False}))
+BUGS = (
+    ("jobs", "not completed", "offer c", {"result": "ok", "revision": 6}),
+    ("jobs", "not completed", "complete", {"job": "c"}),
+    ("jobs", "not completed", "final", {"items": RUNNING}),
+    ("jobs", "2 times", "final", {"items": FINAL | {"done/b": ["2", 9, 0]}}),
+    ("jobs", "2 times", "new", JOURNAL["complete"]),
+    ("jobs", "never added", "offer b", {"result": "fail"}),
+    ("jobs", "former leader", "offer b", {"result": "ok", "revision": 6}),
+    ("renewals", "expired", "Update", {"found": False}),
+    ("renewals", "permanent", "Transact", {"expires": False}),
+    ("audits", "added jobs", "audit", {"items": RUNNING | {"count/added": ["1", 6, 0]}}),
+    ("audits", "completed jobs", "audit", {"items": RUNNING | {"count/completed": ["2", 6, 0]}}),
+    ("audits", "capacity", "audit", {"items": OVERFULL}),
+    ("audits", "both", "audit", {"items": RUNNING | {"pending/a": ["new", 5, 0], "count/added": ["3", 6, 0]}}),
+    ("audits", "not pending", "audit", {"items": RUNNING | {"claim/a": ["running", 6, 99]}}),
+    ("audits", "no lease", "audit", {"items": RUNNING | {"claim/b": ["running", 8, 0]}}),
+    ("mirror", "differs", "copy", {"items": RUNNING}),
+    ("mirror", "went back", "new", JOURNAL["copy"] | {"revision": 8}),
+    ("mirror", "never reached", "copy", {"revision": 8}),
+    ("releases", "still held", "holder", {"invoked": 7 * SECOND}),
+    *(("denials", "never reported", name, REMOVED) for name in timed_checks.ACTIVITIES),
+    ("denials", "instead of", "lease keeper", {"denied": False}),
+    ("denials", "took 10.0 s", "session", {"at": 11 * SECOND}),
+    ("denials", "not accepted", "login", {"accepted": False}),
+)
 
 
 def failed_rows(name, fields, health=HEALTHY):
@@ -71,7 +79,12 @@ class Checker(unittest.TestCase):
 
     def test_a_check_without_evidence_is_unknown(self):
         self.assertEqual({row["valid"] for row in checker.check([], HEALTHY)}, {"unknown"})
-        for expected, name in (("jobs", "final"), ("renewals", "Update"), ("releases", "holder"), ("denials", "password")):
+        for expected, name in (
+            ("jobs", "final"),
+            ("renewals", "Update"),
+            ("releases", "holder"),
+            ("denials", "password"),
+        ):
             self.assertEqual(failed_rows(name, REMOVED)[expected]["valid"], "unknown")
 
     def test_time_limits_count_from_recovery(self):

@@ -13,9 +13,30 @@ from processes import ROOT
 class ShortRun(unittest.TestCase):
     def test_every_check_has_something_to_examine_and_passes(self):
         with tempfile.TemporaryDirectory() as out:
-            done = subprocess.run([sys.executable, ROOT / "jepsen" / "run", "test", "-w", "job-queue", "--nodes", "1",
-                                   "--network", "proxy", "--untimed", "--time", "4", "--seed", "1", "--out", out],
-                                  capture_output=True, text=True, timeout=550, check=False)
+            done = subprocess.run(
+                [
+                    sys.executable,
+                    ROOT / "jepsen" / "run",
+                    "test",
+                    "-w",
+                    "job-queue",
+                    "--nodes",
+                    "1",
+                    "--network",
+                    "proxy",
+                    "--untimed",
+                    "--time",
+                    "4",
+                    "--seed",
+                    "1",
+                    "--out",
+                    out,
+                ],
+                capture_output=True,
+                text=True,
+                timeout=550,
+                check=False,
+            )
             output, results = done.stdout + done.stderr, Path(out, "results.json")
             self.assertTrue(results.exists(), output)
             rows = {row["name"]: row for row in json.loads(results.read_text())["checkers"]}

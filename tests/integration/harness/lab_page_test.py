@@ -46,8 +46,13 @@ def open_page(address):
 
 def set_scheme(page, scheme):
     """Also turns off the animation, which is expensive without a GPU."""
-    page.call("Emulation.setEmulatedMedia", features=[{"name": "prefers-color-scheme", "value": scheme},
-                                                      {"name": "prefers-reduced-motion", "value": "reduce"}])
+    page.call(
+        "Emulation.setEmulatedMedia",
+        features=[
+            {"name": "prefers-color-scheme", "value": scheme},
+            {"name": "prefers-reduced-motion", "value": "reduce"},
+        ],
+    )
 
 
 def click(page, selector):
@@ -58,6 +63,7 @@ def click(page, selector):
 
 def recording_with_unsampled_violation():
     """Every frame shows node 2 rejecting bounded reads. Between two frames, it answered one with a stale value."""
+
     def read(node, level, at):
         request = {"f": "read", "node": node, "level": level, "invoked": at - 2000, "returned": at - 1000, "op": 1}
         if (node, level) == (2, "bounded"):
@@ -66,11 +72,24 @@ def recording_with_unsampled_violation():
 
     stream = Stream()
     for at in range(100_000, 6_000_000, 100_000):
-        nodes = [{"node": node, "state": "up", "role": "leader" if node == 1 else "follower", "term": 1, "leader": 1,
-                  "disk": "ok", "clock": "ok", "value": 470, "reads": [read(node, level, at) for level in LEVELS]}
-                 for node in (1, 2, 3)]
+        nodes = [
+            {
+                "node": node,
+                "state": "up",
+                "role": "leader" if node == 1 else "follower",
+                "term": 1,
+                "leader": 1,
+                "disk": "ok",
+                "clock": "ok",
+                "value": 470,
+                "reads": [read(node, level, at) for level in LEVELS],
+            }
+            for node in (1, 2, 3)
+        ]
         links = [[a, b, "ok", 0] for a in (1, 2, 3) for b in (1, 2, 3) if a != b]
-        stream.publish("frame", {"at": at, "through": 1, "bug": "", "bound_us": 1_000_000, "nodes": nodes, "links": links})
+        stream.publish(
+            "frame", {"at": at, "through": 1, "bug": "", "bound_us": 1_000_000, "nodes": nodes, "links": links}
+        )
     stale = read(2, "eventual", 3_030_000) | {"level": "bounded", "max_age_us": 500_000, "result": 466}
     missed = {"f": "add", "node": 1, "result": 467, "returned": 1_000_000, "op": 2}
     stream.publish("violation", {"checker": "bounded", "at": stale["invoked"], "ops": [stale, missed]})
@@ -119,7 +138,12 @@ class Newcomer(unittest.TestCase):
         self.assertEqual(self.page.complaints, [])
 
     def test_a_write_succeeds_on_every_node(self):
-        for node, button in ((1, "#write button"), (2, "#write button"), (3, "#write button"), (self.leader % 3 + 1, "#add")):
+        for node, button in (
+            (1, "#write button"),
+            (2, "#write button"),
+            (3, "#write button"),
+            (self.leader % 3 + 1, "#add"),
+        ):
             click(self.page, f".node:nth-of-type({node})")
             self.page.wait(f"document.getElementById('whom').textContent.endsWith('node {node}')")
             self.page.run(f"{SAID} = ''")
@@ -158,8 +182,10 @@ class Newcomer(unittest.TestCase):
         self.page.run("scrollTo(0, 0)")
         for name in ("Isolated leader", "Read your writes", "An error", "Cut node"):
             press(self.page, name)
-        self.page.wait(f"{TITLE}.endsWith('rejects the session read.')"
-                       " && document.querySelector('li[data-level=session] output').textContent === 'rejected'")
+        self.page.wait(
+            f"{TITLE}.endsWith('rejects the session read.')"
+            " && document.querySelector('li[data-level=session] output').textContent === 'rejected'"
+        )
         click(self.page, "#orders button:nth-child(3)")  # Reconnect
         self.page.wait(f"{TITLE}.startsWith('All nodes serve')")
         self.page.run("scrollTo(0, 0)")

@@ -52,6 +52,7 @@ class Asker(StatusReader):
 
 def loaded(rate, sessions):
     """In place of the lab's session: the same, whose readers make up that rate."""
+
     def begin(*arguments):
         made = session.Session(*arguments)
         readers = [*made._strong.values(), *made._quick.values()]
@@ -59,6 +60,7 @@ def loaded(rate, sessions):
             reader.clock = Hurried(made.clock, 4 * len(made.cluster.nodes) / rate)
         sessions.append(made)
         return made
+
     session.StatusReader = Asker
     return begin
 
@@ -82,18 +84,31 @@ def watch(sessions, port, seconds):
             done = lab.history._last
             judge = lab._checker
             heap = page.call("Runtime.getHeapUsage")["usedSize"] >> 20
-            drawn = page.call("Runtime.evaluate", expression=FRAMES, awaitPromise=True, returnByValue=True)["result"]["value"]
-            print(json.dumps({
-                "s": round(time.monotonic() - begun), "ops_per_s": round((done - before) / (time.monotonic() - since)),
-                "judged": judge._checked, "false": judge._violations,
-                "lab_mib": memory(os.getpid()), "nodes_mib": [memory(node.process.pid) for node in lab.cluster],
-                "page_heap_mib": heap, "page_frames_per_s": drawn, "complaints": page.complaints}), flush=True)
+            drawn = page.call("Runtime.evaluate", expression=FRAMES, awaitPromise=True, returnByValue=True)["result"][
+                "value"
+            ]
+            print(
+                json.dumps(
+                    {
+                        "s": round(time.monotonic() - begun),
+                        "ops_per_s": round((done - before) / (time.monotonic() - since)),
+                        "judged": judge._checked,
+                        "false": judge._violations,
+                        "lab_mib": memory(os.getpid()),
+                        "nodes_mib": [memory(node.process.pid) for node in lab.cluster],
+                        "page_heap_mib": heap,
+                        "page_frames_per_s": drawn,
+                        "complaints": page.complaints,
+                    }
+                ),
+                flush=True,
+            )
             before = done
     os.kill(os.getpid(), signal.SIGTERM)
 
 
 if __name__ == "__main__":
-    length, speed = (float(word) for word in (sys.argv[1:] + ["3600", "2000"][len(sys.argv) - 1:]))
+    length, speed = (float(word) for word in (sys.argv[1:] + ["3600", "2000"][len(sys.argv) - 1 :]))
     started, free = [], 18090
     main.Session = loaded(speed, started)
     threading.Thread(target=watch, args=(started, free, length), daemon=True).start()

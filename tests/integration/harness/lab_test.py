@@ -95,7 +95,9 @@ class LabTest(unittest.TestCase):
 
     def test_a_leader_cut_off_refuses_what_it_cannot_know(self):
         cut = self.lab.order("node", node=self.leader, do="isolate")
-        frame = self.lab.wait(lambda frame: answers(frame, self.leader) == {"eventual"} and behind(frame, self.leader), cut)
+        frame = self.lab.wait(
+            lambda frame: answers(frame, self.leader) == {"eventual"} and behind(frame, self.leader), cut
+        )
         self.assertNotEqual(frame["through"], self.leader)
         self.assertEqual(frame["nodes"][frame["through"] - 1]["role"], "leader")
         self.assertEqual({state for a, b, state, _ in frame["links"] if self.leader in (a, b)}, {"cut"})
@@ -123,39 +125,44 @@ class LabTest(unittest.TestCase):
         self.addCleanup(self.lab.order, "bound", max_age_us=1_000_000)
         shown = self.lab.order("bound", max_age_us=500_000)
         self.assertEqual(self.lab.wait(lambda _: True, shown)["bound_us"], 500_000)
-        self.lab.wait(lambda frame: all(read.get("max_age_us", 500_000) == 500_000
-                                        for node in frame["nodes"] for read in node["reads"]), shown)
+        self.lab.wait(
+            lambda frame: all(
+                read.get("max_age_us", 500_000) == 500_000 for node in frame["nodes"] for read in node["reads"]
+            ),
+            shown,
+        )
 
     def test_commands_that_are_wrong_change_nothing(self):
         link = {"from": 1, "to": 2, "state": "cut"}
         for status, reason, command, body, headers in (
-                (400, "'node' must be one of 1, 2, 3, not '4'", "node", {"node": 4, "do": "kill"}, {}),
-                (400, "'do' must be one of", "node", {"node": 1, "do": ["kill"]}, {}),
-                (400, "node 1 is up", "node", {"node": 1, "do": "start"}, {}),
-                (400, "'to' must be one of", "link", {**link, "to": True}, {}),
-                (400, "no link to itself", "link", {**link, "to": 1}, {}),
-                (400, "'delay_us' must be a whole number", "link", {**link, "state": "slow", "delay_us": 1e300}, {}),
-                (400, "'bytes_per_second' must be a whole number", "link", {**link, "state": "narrow"}, {}),
-                (400, "only to narrow links", "link", {**link, "bytes_per_second": 1000}, {}),
-                (400, "unknown field 'way'", "link", {**link, "way": 1}, {}),
-                (400, "'add' must be a whole number", "add", {"node": 1, "add": -1}, {}),
-                (400, "'redirect' must be one of", "add", {"node": 1, "add": 1, "redirect": 1}, {}),
-                (400, "'key' must be text", "write", {"node": 1, "key": "", "value": "v"}, {}),
-                (400, "'value' must be text", "write", {"node": 1, "key": "k", "value": "\ud800"}, {}),
-                (400, "is reserved for the counter", "write", {"node": 1, "key": "count", "value": "v"}, {}),
-                (400, "'level' must be one of strong, bounded", "read", {"node": 1, "key": "k", "level": "any"}, {}),
-                (400, "'state' must be one of ok, fast", "machine", {"node": 1, "part": "clock", "state": "full"}, {}),
-                (400, "'max_age_us' must be one of", "bound", {"max_age_us": 2}, {}),
-                (400, "'name' must be one of", "bug", {"name": "--help"}, {}),
-                (400, "unknown command 'format'", "format", {}, {}),
-                (400, "not JSON", "link", b"\xff{", {}),
-                (400, "not JSON", "link", b"[" * 4000, {}),
-                (400, "not a JSON object", "link", b"[1]", {}),
-                (413, "more than", "link", b" " * 5000, {}),
-                (411, "Content-Length is required", "link", link, {"Content-Length": "9" * 5000}),
-                (403, "token", "link", link, {"X-Token": "guessed"}),
-                (403, "own page", "link", link, {"Origin": "http://example.com"}),
-                (403, "must name 127.0.0.1", "link", link, {"Host": "example.com"})):
+            (400, "'node' must be one of 1, 2, 3, not '4'", "node", {"node": 4, "do": "kill"}, {}),
+            (400, "'do' must be one of", "node", {"node": 1, "do": ["kill"]}, {}),
+            (400, "node 1 is up", "node", {"node": 1, "do": "start"}, {}),
+            (400, "'to' must be one of", "link", {**link, "to": True}, {}),
+            (400, "no link to itself", "link", {**link, "to": 1}, {}),
+            (400, "'delay_us' must be a whole number", "link", {**link, "state": "slow", "delay_us": 1e300}, {}),
+            (400, "'bytes_per_second' must be a whole number", "link", {**link, "state": "narrow"}, {}),
+            (400, "only to narrow links", "link", {**link, "bytes_per_second": 1000}, {}),
+            (400, "unknown field 'way'", "link", {**link, "way": 1}, {}),
+            (400, "'add' must be a whole number", "add", {"node": 1, "add": -1}, {}),
+            (400, "'redirect' must be one of", "add", {"node": 1, "add": 1, "redirect": 1}, {}),
+            (400, "'key' must be text", "write", {"node": 1, "key": "", "value": "v"}, {}),
+            (400, "'value' must be text", "write", {"node": 1, "key": "k", "value": "\ud800"}, {}),
+            (400, "is reserved for the counter", "write", {"node": 1, "key": "count", "value": "v"}, {}),
+            (400, "'level' must be one of strong, bounded", "read", {"node": 1, "key": "k", "level": "any"}, {}),
+            (400, "'state' must be one of ok, fast", "machine", {"node": 1, "part": "clock", "state": "full"}, {}),
+            (400, "'max_age_us' must be one of", "bound", {"max_age_us": 2}, {}),
+            (400, "'name' must be one of", "bug", {"name": "--help"}, {}),
+            (400, "unknown command 'format'", "format", {}, {}),
+            (400, "not JSON", "link", b"\xff{", {}),
+            (400, "not JSON", "link", b"[" * 4000, {}),
+            (400, "not a JSON object", "link", b"[1]", {}),
+            (413, "more than", "link", b" " * 5000, {}),
+            (411, "Content-Length is required", "link", link, {"Content-Length": "9" * 5000}),
+            (403, "token", "link", link, {"X-Token": "guessed"}),
+            (403, "own page", "link", link, {"Origin": "http://example.com"}),
+            (403, "must name 127.0.0.1", "link", link, {"Host": "example.com"}),
+        ):
             with self.subTest(reason, body=body):
                 got, answer = self.lab.post(command, body, **headers)
                 self.assertEqual(got, status, answer)
@@ -171,11 +178,17 @@ class LabTest(unittest.TestCase):
             well = f"{TITLE} === 'Node {self.leader} leads and increments a counter.'"
             broken = f"document.querySelector('[aria-label=\"Heal the link between node {one} and node {other}\"]')"
             page.wait(well)
-            (ax, ay), (bx, by) = (page.run(f"(({{ x, y, width }}) => [x + width / 2, y + width / 2])"
-                                           f"(document.querySelectorAll('.node')[{node - 1}].getBoundingClientRect())")
-                                  for node in (one, other))
+            (ax, ay), (bx, by) = (
+                page.run(
+                    f"(({{ x, y, width }}) => [x + width / 2, y + width / 2])"
+                    f"(document.querySelectorAll('.node')[{node - 1}].getBoundingClientRect())"
+                )
+                for node in (one, other)
+            )
             x, y = (ax + bx) / 2, (ay + by) / 2
-            aside = x + 40 * (by - ay) / math.dist((ax, ay), (bx, by)), y - 40 * (bx - ax) / math.dist((ax, ay), (bx, by))
+            aside = x + 40 * (by - ay) / math.dist((ax, ay), (bx, by)), y - 40 * (bx - ax) / math.dist(
+                (ax, ay), (bx, by)
+            )
             page.click(x, y)
             page.wait(f"{TITLE}.startsWith('Node {follower} cannot hear the leader.')")
             page.wait(broken)
@@ -187,11 +200,15 @@ class LabTest(unittest.TestCase):
             page.mouse("mouseMoved", *aside, button="left", buttons=1)
             page.mouse("mouseReleased", *aside, button="left", clickCount=1)
             slow = self.lab.wait(lambda frame: delay(frame, one, other))
-            page.wait(f"document.querySelector('#picture').textContent.includes('{delay(slow, one, other) / 1e6:g} s delay')")
+            page.wait(
+                f"document.querySelector('#picture').textContent.includes('{delay(slow, one, other) / 1e6:g} s delay')"
+            )
             page.wait(broken)
             page.run(f"{broken}.focus()")
             page.key("ArrowUp")
-            self.lab.wait(lambda frame: delay(frame, one, other) == delay(frame, other, one) == delay(slow, one, other) + 500_000)
+            self.lab.wait(
+                lambda frame: delay(frame, one, other) == delay(frame, other, one) == delay(slow, one, other) + 500_000
+            )
             page.key(" ")
             page.wait(well)
             followers = sorted({1, 2, 3} - {self.leader})
@@ -202,7 +219,9 @@ class LabTest(unittest.TestCase):
                 self.assertLessEqual(page.run("document.documentElement.scrollWidth"), width)
                 _, top, _, tall = box(page, "#axis")
                 self.assertLessEqual(top + tall, height)
-            self.assertTrue(all(url.startswith((self.lab.address, "about:", "data:")) for url in page.requests), page.requests)
+            self.assertTrue(
+                all(url.startswith((self.lab.address, "about:", "data:")) for url in page.requests), page.requests
+            )
             self.assertEqual(page.complaints, [])
 
     @needs_browser
@@ -212,8 +231,12 @@ class LabTest(unittest.TestCase):
             value = f"Number(document.querySelectorAll('.node b')[{self.leader - 1}].textContent)"
             shown = self.lab.order("node", node=follower, do="isolate")
             cut = self.lab.wait(lambda _: True, shown)["at"]
-            lasts = cut + 1_000_000  # long enough to be hit on the axis, also where a busy machine refuses before the cut
-            alone = self.lab.wait(lambda frame: frame["at"] > lasts and answers(frame, follower) == {"eventual"}, shown)["at"]
+            lasts = (
+                cut + 1_000_000
+            )  # long enough to be hit on the axis, also where a busy machine refuses before the cut
+            alone = self.lab.wait(
+                lambda frame: frame["at"] > lasts and answers(frame, follower) == {"eventual"}, shown
+            )["at"]
             healed = self.lab.wait(healthy, self.lab.order("heal"))["at"]
             now = page.run(value)
             for pointer in (Mouse(page), Finger(page)):
@@ -241,7 +264,9 @@ class LabTest(unittest.TestCase):
             page.wait("document.getElementById('when').textContent === 'Drag the timeline to look back.'")
             time.sleep(0.5)  # what has just happened is still now
             page.key("PageUp")
-            page.wait(f"document.getElementById('when').textContent.includes('You read. Node {follower} has no value.')")
+            page.wait(
+                f"document.getElementById('when').textContent.includes('You read. Node {follower} has no value.')"
+            )
             page.key("Escape")
             self.assertEqual({node["state"] for node in self.lab.wait(lambda _: True)["nodes"]}, {"up"})
             self.assertEqual(page.complaints, [])
@@ -253,7 +278,9 @@ class LabTest(unittest.TestCase):
         status, answer = self.lab.post("machine", {"node": leader, "part": "disk", "state": "full"})
         if status == 400 and answer["error"].startswith("not supported on this machine"):
             self.skipTest(f"SKIPPED: {answer['error']}")
-        self.lab.wait(lambda frame: frame["through"] != leader and frame["nodes"][leader - 1]["disk"] == "full", answer["id"])
+        self.lab.wait(
+            lambda frame: frame["through"] != leader and frame["nodes"][leader - 1]["disk"] == "full", answer["id"]
+        )
 
     def test_a_lock_protects_by_its_number_only(self):
         status, answer = self.lab.post("lock", {"node": self.leader})
@@ -278,10 +305,14 @@ class Bug(unittest.TestCase):
             lab = Lab("--bug", "last-contact", "--out", out)
             self.addCleanup(lab.directory.cleanup)
             self.addCleanup(lab.process.kill)
-            ready = lab.wait(lambda frame: frame["through"] and all(len(answers(frame, node)) > 2 for node in (1, 2, 3)))
+            ready = lab.wait(
+                lambda frame: frame["through"] and all(len(answers(frame, node)) > 2 for node in (1, 2, 3))
+            )
             leader = ready["through"]
             follower = leader % 3 + 1
-            slow = lab.order("link", **{"from": leader, "to": follower, "state": "slow", "delay_us": 2_000_000, "both": True})
+            slow = lab.order(
+                "link", **{"from": leader, "to": follower, "state": "slow", "delay_us": 2_000_000, "both": True}
+            )
             violation = lab.wait(lambda violation: violation["checker"] == "bounded", slow, "violation")
             read, write = violation["ops"]
             self.assertEqual((read["node"], read["level"], write["f"]), (follower, "bounded", "add"))
@@ -364,7 +395,9 @@ class Bug(unittest.TestCase):
             moment = page.run(WHEN)
             page.open(f"file://{replay}?again#at={moment}")
             page.wait(f"{WHEN} === {moment}")
-            self.assertTrue(all(url.startswith((f"file://{replay}", "about:", "data:")) for url in page.requests), page.requests)
+            self.assertTrue(
+                all(url.startswith((f"file://{replay}", "about:", "data:")) for url in page.requests), page.requests
+            )
             self.assertEqual(page.complaints, [])
             page.call("Page.navigate", url="about:blank")
 
@@ -390,9 +423,13 @@ class Interrupted(unittest.TestCase):
         for seconds, number in ((0.4, signal.SIGTERM), (0.6, signal.SIGINT), (0.8, signal.SIGTERM), (1, signal.SIGHUP)):
             with self.subTest(seconds), tempfile.TemporaryDirectory(prefix="quorate-lab-") as directory:
                 command = [sys.executable, ROOT / "jepsen" / "run", "lab", "--no-browser", "--port", "0"]
-                with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL,
-                                      env={**os.environ, "TMPDIR": directory},
-                                      preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL)) as lab:
+                with subprocess.Popen(
+                    command,
+                    stdout=subprocess.DEVNULL,
+                    stderr=subprocess.DEVNULL,
+                    env={**os.environ, "TMPDIR": directory},
+                    preexec_fn=lambda: signal.signal(signal.SIGINT, signal.SIG_DFL),
+                ) as lab:
                     time.sleep(seconds)
                     lab.send_signal(number)
                     lab.wait(PATIENCE)
@@ -403,7 +440,9 @@ class Histories(unittest.TestCase):
     def test_that_are_cut_begin_at_nothing(self):
         writes = [{"type": "info"}, {"type": "ok", "value": 1, "result": 40, "revision": 50}, {"type": "fail"}]
         old, new, refused = {"result": 39, "revision": 49}, {"result": 40, "revision": 50}, {"type": "fail"}
-        self.assertEqual(rebase_counter(writes, [old, new, refused]), [writes[1] | {"value": 40}, writes[2], new, refused])
+        self.assertEqual(
+            rebase_counter(writes, [old, new, refused]), [writes[1] | {"value": 40}, writes[2], new, refused]
+        )
         self.assertEqual(rebase_counter(writes[:1], [old]), [])
 
     def test_have_a_write_under_way_as_one_of_unknown_outcome(self):
@@ -413,6 +452,7 @@ class Histories(unittest.TestCase):
         def add(kind, number):
             done = {"f": kind, "type": "ok", "node": 1, "level": "eventual", "invoked": 0, "value": 1}
             return history.add(done | {"result": number, "revision": number})["op"]
+
         told = {add("add", 1), add("read", 1)}
         with history.writing({"f": "add", "key": "count", "value": 1, "node": 1, "invoked": 0}):
             early = add("read", 2)
@@ -439,7 +479,9 @@ class Judges(unittest.TestCase):
             hangs = pathlib.Path(directory, "quorate-check")
             hangs.write_text("#!/bin/sh\nexec sleep 1000\n", encoding="ascii")
             hangs.chmod(0o755)
-            with unittest.mock.patch("lab.live_checker.BIN", hangs.parent), unittest.mock.patch("lab.live_checker.LIMIT", 0.5):
+            with unittest.mock.patch("lab.live_checker.BIN", hangs.parent), unittest.mock.patch(
+                "lab.live_checker.LIMIT", 0.5
+            ):
                 with self.assertRaisesRegex(ValueError, "did not answer within 0.5 s"):
                     check("x" * 1_000_000)  # which it does not even read
 
@@ -464,12 +506,15 @@ class FaultsInWords(unittest.TestCase):
             links = {pair: CUT if pair in cut else OK for pair in itertools.permutations(states, 2)}
             changes = faults.changes(list(active_faults(states, links, machines or {})), at)
             return [(fault["detail"], fault["at"], fault.get("until")) for fault in changes]
+
         self.assertEqual(told(0, up), [])
         self.assertEqual(told(1, up, (1, 2)), [("1→2 cut", 1, None)])
         self.assertEqual(told(2, up, (1, 2)), [])
         self.assertEqual(told(3, up, (1, 2), (2, 1)), [("1→2 cut", 1, 3), ("1–2 cut", 3, None)])
-        self.assertEqual(told(4, up | {3: "paused"}, (1, 2), (2, 1), (1, 3), (3, 1)),
-                         [("1–2 cut", 3, 4), ("node 3 paused", 4, None), ("node 1 cut off", 4, None)])
+        self.assertEqual(
+            told(4, up | {3: "paused"}, (1, 2), (2, 1), (1, 3), (3, 1)),
+            [("1–2 cut", 3, 4), ("node 3 paused", 4, None), ("node 1 cut off", 4, None)],
+        )
 
 
 class WithoutInjectedBugs(unittest.TestCase):

@@ -29,11 +29,14 @@ ORDER = """(() => {{
 def faults(leader):
     follower = leader % 3 + 1
     line = {"from": leader, "to": follower}
-    return [*(("node", {"node": node, "do": do}) for do in ("isolate", "pause", "kill") for node in (follower, leader)),
-            ("link", {**line, "state": "cut", "both": True}), ("link", {**line, "state": "cut"}),
-            ("link", {**line, "state": "slow", "delay_us": 1_000_000, "both": True}),
-            ("machine", {"node": leader, "part": "disk", "state": "slow"}),
-            ("machine", {"node": leader, "part": "clock", "state": "fast"})]
+    return [
+        *(("node", {"node": node, "do": do}) for do in ("isolate", "pause", "kill") for node in (follower, leader)),
+        ("link", {**line, "state": "cut", "both": True}),
+        ("link", {**line, "state": "cut"}),
+        ("link", {**line, "state": "slow", "delay_us": 1_000_000, "both": True}),
+        ("machine", {"node": leader, "part": "disk", "state": "slow"}),
+        ("machine", {"node": leader, "part": "clock", "state": "fast"}),
+    ]
 
 
 def headlines(lab, page, pictures):

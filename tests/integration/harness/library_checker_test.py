@@ -8,9 +8,15 @@ from harness.neighbours.health import Health
 
 A, B1, B2, C = (DATA + name for name in ("a", "b/1", "b/2", "c"))
 ALL = [DATA, "lib/data0"]
-VERSIONS = {A: [[2, "100"], [6, "200"]], B1: [[3, "300"]], B2: [[4, "400"], [7, None]], C: [[5, "500"], [6, "501"], [11, "700"]],
-            ELECTION: [[10, "one"], [13, None], [14, "two"], [15, "usurper"]], PROCLAIMED: [[12, "new"], [13, None]],
-            "lib/large/twice": [[8, "800"], [9, "800"]]}
+VERSIONS = {
+    A: [[2, "100"], [6, "200"]],
+    B1: [[3, "300"]],
+    B2: [[4, "400"], [7, None]],
+    C: [[5, "500"], [6, "501"], [11, "700"]],
+    ELECTION: [[10, "one"], [13, None], [14, "two"], [15, "usurper"]],
+    PROCLAIMED: [[12, "new"], [13, None]],
+    "lib/large/twice": [[8, "800"], [9, "800"]],
+}
 AT_5 = [[A, "100", 2], [B1, "300", 3], [B2, "400", 4], [C, "500", 5]]
 AFTER_5 = [[6, A, "200", "100"], [6, C, "501", "500"], [7, B2, None, "400"]]
 
@@ -21,16 +27,41 @@ PUT = {"f": "write", "call": "Put", "value": "300", "steps": [["put", B1]], "res
 UNKNOWN = PUT | {"value": "never", "result": "info"}
 STEPS = [["get", A, "100"], ["put", A], ["increment", C], ["scan", ALL, 1, False, [[A, "200", 0]]]]
 TRANSACT = PUT | {"value": "200", "steps": STEPS, "index": 6, "token": 6}
-GUARDED = PUT | {"value": "700", "steps": [["put", C]], "index": 11, "token": 11, "guard": [ELECTION, 10], "after_loss": False}
+GUARDED = PUT | {
+    "value": "700",
+    "steps": [["put", C]],
+    "index": 11,
+    "token": 11,
+    "guard": [ELECTION, 10],
+    "after_loss": False,
+}
 CLEAR = {"f": "clear", "range": [B2, C], "index": 7, "deleted": 1}
 SCAN = {"f": "read", "range": ALL, "index": 5, "token": 5, "items": AT_5, "count": 4, "limit": 0}
 LISTING = SCAN | {"listing": True, "limit": 2, "count": 2, "items": [AT_5[0], [DATA + "b/", "", 0]]}
 RESUMED = SCAN | {"states": 2, "items": [*AT_5[:2], [C, "501", 6]], "count": 3}
-PAGE = {"f": "page", "range": ALL, "from": 5, "index": 7, "previous": True, "changes": AFTER_5, "age": 2000, "fresh_ms": 2}
+PAGE = {
+    "f": "page",
+    "range": ALL,
+    "from": 5,
+    "index": 7,
+    "previous": True,
+    "changes": AFTER_5,
+    "age": 2000,
+    "fresh_ms": 2,
+}
 COMPACTED = {"f": "watch-error", "range": ["lib", ALL[1]], "error": "COMPACTED"}
 COPY = {"f": "copy", "range": ALL, "index": 5, "items": AT_5, "earlier": 5, "awaited": 5, "age": 0}
-HOLD = {"f": "hold", "call": "Campaign", "key": ELECTION, "value": "one", "index": 10, "ttl_ms": 2000, "held": 13_000,
-        "notices": 1, "lost_after_release": True}
+HOLD = {
+    "f": "hold",
+    "call": "Campaign",
+    "key": ELECTION,
+    "value": "one",
+    "index": 10,
+    "ttl_ms": 2000,
+    "held": 13_000,
+    "notices": 1,
+    "lost_after_release": True,
+}
 LEADERS = {"f": "leaders", "leaders": [[0, ""], [10, "one"], [10, "new"], [14, "two"]]}
 END = {"f": "end", "stuck": [], "held": []}
 LATER = {"began": 6500}
@@ -40,9 +71,20 @@ def ordered(*writes):
     return [write | {"session": 1, "order": order} for order, write in enumerate(writes)]
 
 
-CORRECT = [*ordered(PUT, TRANSACT, UNKNOWN, UNKNOWN | {"result": "fail", "error": "OUT_OF_ORDER"}), GUARDED, CLEAR,
-           LISTING, RESUMED, SCAN | {"max_age": 0, "guarantees": True}, SCAN | LATER | {"max_age": 1000},
-           PAGE, COMPACTED, COPY, HOLD, LEADERS]
+CORRECT = [
+    *ordered(PUT, TRANSACT, UNKNOWN, UNKNOWN | {"result": "fail", "error": "OUT_OF_ORDER"}),
+    GUARDED,
+    CLEAR,
+    LISTING,
+    RESUMED,
+    SCAN | {"max_age": 0, "guarantees": True},
+    SCAN | LATER | {"max_age": 1000},
+    PAGE,
+    COMPACTED,
+    COPY,
+    HOLD,
+    LEADERS,
+]
 
 # For each row: a part of the violation's sentence, and the entries that cause it.
 BROKEN = {
@@ -60,13 +102,15 @@ BROKEN = {
         ("was not executed", *ordered(UNKNOWN, PUT)),
         ("out of order", *ordered(PUT, UNKNOWN | {"result": "fail", "error": "OUT_OF_ORDER"})),
         ("left 1", CLEAR | {"index": 6}),
-        ("0 of 1", CLEAR | {"deleted": 0})],
+        ("0 of 1", CLEAR | {"deleted": 0}),
+    ],
     "tokens": [
         ("Seen()", PUT | {"seen": 2}),
         ("Seen()", SCAN | {"included": 16}),
         ("a watch from it", SCAN | {"guarantees": True, "token": 6}),
         ("does not cover", PUT | {"token": 2}),
-        ("does not cover", SCAN | LATER | {"client": 1})],
+        ("does not cover", SCAN | LATER | {"client": 1}),
+    ],
     "reads": [
         ("level's token", SCAN | {"at_least": 6}),
         ("session guarantee", SCAN | LATER | {"client": 1, "guarantees": True}),
@@ -81,7 +125,8 @@ BROKEN = {
         ("repeated", RESUMED | {"items": [AT_5[0], *AT_5]}),
         ("limit of 2", RESUMED | {"limit": 2}),
         ("in no state", RESUMED | {"index": 6}),
-        ("skipped", RESUMED | {"items": AT_5[1:]})],
+        ("skipped", RESUMED | {"items": AT_5[1:]}),
+    ],
     "watches": [
         ("went back", PAGE | {"index": 4, "changes": []}),
         ("out of order", PAGE | {"changes": AFTER_5[::-1]}),
@@ -91,13 +136,15 @@ BROKEN = {
         ("claimed an age", PAGE | {"began": 14_000}),
         ("no trouble", PAGE | {"fresh_ms": 1}),
         ("could have continued", COMPACTED | {"range": ALL}),
-        ("could have continued", COMPACTED | {"error": "NO_LEADER"})],
+        ("could have continued", COMPACTED | {"error": "NO_LEADER"}),
+    ],
     "mirrors": [
         ("instead", COPY | {"index": 7}),
         ("went back", COPY | {"earlier": 6}),
         ("WaitFor", COPY | {"awaited": 6}),
         ("claimed an age", COPY | LATER),
-        ("instead", PAGE | {"f": "update", "from": 4})],
+        ("instead", PAGE | {"f": "update", "from": 4}),
+    ],
     "holds": [
         ("did not write", HOLD | {"index": 11}),
         ("another holder", HOLD | {"index": 15, "value": "usurper"}),
@@ -110,11 +157,13 @@ BROKEN = {
         ("did not follow", LEADERS | {"leaders": [[14, "two"], [10, "one"]]}),
         ("did not follow", LEADERS | {"leaders": [[14, "new"]]}),
         ("did not follow", LEADERS | {"leaders": [[0, ""], [0, ""]]}),
-        ("did not follow", LEADERS | {"began": 14_500})],
+        ("did not follow", LEADERS | {"began": 14_500}),
+    ],
     "ends": [
         ("a mirror waiting", END | {"stuck": ["a mirror"]}),
         ("never released", END | {"held": [[ELECTION, "one", 10]]}),
-        ("after its handle", {"f": "late"})],
+        ("after its handle", {"f": "late"}),
+    ],
 }
 
 
@@ -126,7 +175,9 @@ def check(entries, faults=()):
 
 class Rules(unittest.TestCase):
     def test_a_correct_journal_passes(self):
-        self.assertEqual({name: row["valid"] is True or row for name, row in check(CORRECT).items()}, dict.fromkeys(BROKEN, True))
+        self.assertEqual(
+            {name: row["valid"] is True or row for name, row in check(CORRECT).items()}, dict.fromkeys(BROKEN, True)
+        )
 
     def test_each_rule_can_fail(self):
         for name, cases in BROKEN.items():

@@ -48,20 +48,36 @@ def fault(start, end, nodes=(1,)):
 
 
 def samples(seconds, leaders=(1, 1), applied=(9, 9)):
-    return [{"sample": node, "at": round(seconds * SECOND), "leader": leader, "commit": 9, "applied": index}
-            for node, (leader, index) in enumerate(zip(leaders, applied), 1)]
+    return [
+        {"sample": node, "at": round(seconds * SECOND), "leader": leader, "commit": 9, "applied": index}
+        for node, (leader, index) in enumerate(zip(leaders, applied), 1)
+    ]
 
 
 def valid_journal(slowed=""):
     """The bystanders write 48 times a second, and during the burst 17 times, or 15 if `slowed` names them."""
-    journal = [entry("burst", 1, "neighbour", number=1, name="native-lease-churn"),
-               entry("burst-detail", 2, "neighbour", number=1, detail=""),
-               entry("burst-end", 60, "neighbour", number=1, sent={"put": 1}, replies={"put OK": 1}),
-               entry("memory", 1, "harness", node=1, bytes=512 * MIB), work(3, 100, 10**6), work(4, 200, 10**6 + 500)]
+    journal = [
+        entry("burst", 1, "neighbour", number=1, name="native-lease-churn"),
+        entry("burst-detail", 2, "neighbour", number=1, detail=""),
+        entry("burst-end", 60, "neighbour", number=1, sent={"put": 1}, replies={"put OK": 1}),
+        entry("memory", 1, "harness", node=1, bytes=512 * MIB),
+        work(3, 100, 10**6),
+        work(4, 200, 10**6 + 500),
+    ]
     for who in ("native", "etcd"):
-        journal += [entry("watch", 0, who), entry("hold", 1, who, what="lock", held=True), call(1, 2, who=who), write(1, 2, who),
-                    entry("event", 2.1, who, number=1), entry("listing", 60, who, invoked=59, numbers=[1, 2, 3])]
-        journal += [puts(0.1, who), puts(0.6, who), *(puts(at, who, 15 if who == slowed else 17) for at in range(2, 61))]
+        journal += [
+            entry("watch", 0, who),
+            entry("hold", 1, who, what="lock", held=True),
+            call(1, 2, who=who),
+            write(1, 2, who),
+            entry("event", 2.1, who, number=1),
+            entry("listing", 60, who, invoked=59, numbers=[1, 2, 3]),
+        ]
+        journal += [
+            puts(0.1, who),
+            puts(0.6, who),
+            *(puts(at, who, 15 if who == slowed else 17) for at in range(2, 61)),
+        ]
     return journal
 
 
@@ -74,12 +90,16 @@ class Rules(unittest.TestCase):
 
     def assert_fails(self, expected, *more, history=(), limits=LIMITS):
         rows = check([*valid_journal(), *more], history, limits)
-        self.assertEqual([name for name, row in rows.items() if row["valid"] is not True], [expected] if expected else [])
+        self.assertEqual(
+            [name for name, row in rows.items() if row["valid"] is not True], [expected] if expected else []
+        )
         return rows.get(expected)
 
     def test_a_run_at_the_limits_is_valid(self):
         self.assert_fails(None)
-        self.assertEqual(set(check(valid_journal())), {"losses", "calls", "latency", "throughput", "memory", "work", "bursts"})
+        self.assertEqual(
+            set(check(valid_journal())), {"losses", "calls", "latency", "throughput", "memory", "work", "bursts"}
+        )
 
     def test_each_loss_is_reported_with_its_burst(self):
         for who in ("native", "etcd"):
@@ -100,8 +120,9 @@ class Rules(unittest.TestCase):
         self.assert_fails("losses", write(2, 11), history=self.FAULT)
         self.assert_fails("losses", write(2, 20), entry("watch", 21), history=self.FAULT)
         self.assert_fails(None, write(2, 11), entry("watch", 13), history=self.FAULT)
-        self.assert_fails("losses", write(2, 11), write(3, 12), entry("event", 12, number=3), entry("watch", 13),
-                          history=self.FAULT)
+        self.assert_fails(
+            "losses", write(2, 11), write(3, 12), entry("event", 12, number=3), entry("watch", 13), history=self.FAULT
+        )
 
     def test_a_failed_call(self):
         self.assert_fails("calls", call(14.1, 14.2, "OVERLOADED"), history=self.FAULT)
@@ -127,7 +148,9 @@ class Rules(unittest.TestCase):
 
     def test_a_fault_excuses_the_fleet_for_its_own_ttl(self):
         for seconds, expected in ((24, None), (25, "losses")):
-            self.assert_fails(expected, *(one | {"ttl": 10 * SECOND} for one in loss("own leases", seconds)), history=self.FAULT)
+            self.assert_fails(
+                expected, *(one | {"ttl": 10 * SECOND} for one in loss("own leases", seconds)), history=self.FAULT
+            )
 
     def test_less_than_a_third_of_the_throughput(self):
         for who in ("native", "etcd"):
@@ -211,8 +234,10 @@ class Selection(unittest.TestCase):
         self.assertNotEqual(first, other)
 
     def test_patterns(self):
-        self.assertEqual(settings.choose_bursts("etcd-flood,n*-ids", 1, False),
-                         ["etcd-flood", "native-predicted-ids", "native-listed-ids"])
+        self.assertEqual(
+            settings.choose_bursts("etcd-flood,n*-ids", 1, False),
+            ["etcd-flood", "native-predicted-ids", "native-listed-ids"],
+        )
         for pattern in ("none-such", "http-old-password"):
             self.assertRaises(HarnessError, settings.choose_bursts, pattern, 1, False)
 

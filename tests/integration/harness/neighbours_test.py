@@ -11,8 +11,10 @@ from pathlib import Path
 from harness.neighbours import bursts, checker, fleet
 from processes import ROOT
 
-BURSTS = ("native-operations,http-operations,etcd-operations,native-listed-ids,native-lease-churn,native-predicted-ids,"
-          "native-idle-watches,etcd-slow-readers,etcd-lagging-watches,native-old-password,native-overruns,etcd-overruns")
+BURSTS = (
+    "native-operations,http-operations,etcd-operations,native-listed-ids,native-lease-churn,native-predicted-ids,"
+    "native-idle-watches,etcd-slow-readers,etcd-lagging-watches,native-old-password,native-overruns,etcd-overruns"
+)
 # The replies to a request that a node could not understand.
 MALFORMED = {"native": {"INVALID", "PROTOCOL", "UNSUPPORTED"}, "http": {"400", "405", "415"}, "etcd": {"12", "13"}}
 
@@ -23,10 +25,37 @@ class ShortRun(unittest.TestCase):
         directory = tempfile.TemporaryDirectory()
         cls.addClassCleanup(directory.cleanup)
         cls.out = Path(directory.name)
-        cls.done = subprocess.run([sys.executable, ROOT / "jepsen" / "run", "test", "-w", "neighbours", "--nodes", "1",
-                                   "--secure", "--network", "proxy", "--untimed", "--rate", "200", "--hold", "1.5s",
-                                   "--time", "400", "--bursts", BURSTS, "--seed", "1", "--out", cls.out],
-                                  capture_output=True, text=True, timeout=550, check=False)
+        cls.done = subprocess.run(
+            [
+                sys.executable,
+                ROOT / "jepsen" / "run",
+                "test",
+                "-w",
+                "neighbours",
+                "--nodes",
+                "1",
+                "--secure",
+                "--network",
+                "proxy",
+                "--untimed",
+                "--rate",
+                "200",
+                "--hold",
+                "1.5s",
+                "--time",
+                "400",
+                "--bursts",
+                BURSTS,
+                "--seed",
+                "1",
+                "--out",
+                cls.out,
+            ],
+            capture_output=True,
+            text=True,
+            timeout=550,
+            check=False,
+        )
 
     def test_the_bystanders_are_unharmed(self):
         self.assertEqual(self.done.returncode, 0, self.done.stdout + self.done.stderr)

@@ -43,7 +43,9 @@ for line in sys.stdin:
 
 
 def run(*words: object) -> "subprocess.CompletedProcess[str]":
-    return subprocess.run([ROOT / "jepsen" / "run", "test", *map(str, words)], capture_output=True, text=True, check=False)
+    return subprocess.run(
+        [ROOT / "jepsen" / "run", "test", *map(str, words)], capture_output=True, text=True, check=False
+    )
 
 
 class Databases(unittest.TestCase):
@@ -62,8 +64,22 @@ class Databases(unittest.TestCase):
     def shows_a_stale_read(self, database: str, reads: str, fault: str) -> None:
         """Nearly always at once; when it does is the database's own choice."""
         for seed in range(1, 4):
-            done = run("--database", database, "--read", reads, "-n", fault, "--time", 6, "--rate", 300, "--seed", seed,
-                       "--out", self.path / f"{reads}-{seed}")
+            done = run(
+                "--database",
+                database,
+                "--read",
+                reads,
+                "-n",
+                fault,
+                "--time",
+                6,
+                "--rate",
+                300,
+                "--seed",
+                seed,
+                "--out",
+                self.path / f"{reads}-{seed}",
+            )
             if done.returncode == 1:
                 return
             self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
@@ -85,7 +101,9 @@ class Databases(unittest.TestCase):
         # With overlapping writes, the shortest proof could need a second read.
         stale = self.judge(folder, "old", 1, "--nodes", 1, "--time", 1, "--clients", 1)["violations"][0]
         self.assertEqual(len(stale["ops"]), 3, stale)
-        self.assertIn("needs Quorate nodes", run("--database", folder, "-n", "disk-full", "--out", self.path / "x").stderr)
+        self.assertIn(
+            "needs Quorate nodes", run("--database", folder, "-n", "disk-full", "--out", self.path / "x").stderr
+        )
         self.assertIn("does not exist", run("--database", self.path).stderr)
 
     @unittest.skipUnless(shutil.which("redis-server"), "SKIPPED: needs Redis (./run setup peers)")

@@ -8,7 +8,7 @@ from pathlib import Path
 
 import proto_schema
 
-OUTER = '''syntax = "proto3";
+OUTER = """syntax = "proto3";
 package test.sample;
 import public "inner.proto";  // A comment with { and ;
 message Outer {
@@ -25,12 +25,23 @@ message Outer {
   int64 signed = 10;
   string text = 11 [deprecated = true];
 }
-'''
+"""
 INNER = 'syntax = "proto3"; package test.sample; message Empty {} enum Kind { ZERO = 0; ONE = 1; }'
-VALUES = {"by": -3, "limit": 0, "id": (1 << 64) - 1, "items": [{"kind": "SOME"}, {}], "numbers": [1, 300], "ids": [7, 8],
-          "global": "ONE", "signed": -1, "text": "t"}
-TEXT = ('by: -3 limit: 0 id: 18446744073709551615 items { kind: SOME } items { } numbers: 1 numbers: 300 ids: 7 ids: 8 '
-        'global: ONE signed: -1 text: "t"')
+VALUES = {
+    "by": -3,
+    "limit": 0,
+    "id": (1 << 64) - 1,
+    "items": [{"kind": "SOME"}, {}],
+    "numbers": [1, 300],
+    "ids": [7, 8],
+    "global": "ONE",
+    "signed": -1,
+    "text": "t",
+}
+TEXT = (
+    "by: -3 limit: 0 id: 18446744073709551615 items { kind: SOME } items { } numbers: 1 numbers: 300 ids: 7 ids: 8 "
+    'global: ONE signed: -1 text: "t"'
+)
 
 
 class Converter(unittest.TestCase):
@@ -44,8 +55,13 @@ class Converter(unittest.TestCase):
         return proto_schema.Schema(self.directory / "outer.proto")
 
     def protoc(self, action, data):
-        return subprocess.run(["protoc", f"--{action}=test.sample.Outer", "outer.proto"], cwd=self.directory, input=data,
-                              capture_output=True, check=True).stdout
+        return subprocess.run(
+            ["protoc", f"--{action}=test.sample.Outer", "outer.proto"],
+            cwd=self.directory,
+            input=data,
+            capture_output=True,
+            check=True,
+        ).stdout
 
     @unittest.skipUnless(shutil.which("protoc"), "SKIPPED: needs protoc")
     def test_agrees_with_protoc(self):
@@ -54,7 +70,9 @@ class Converter(unittest.TestCase):
 
     def test_absent_fields_have_defaults(self):
         message = self.schema.decode("Outer", b"")
-        self.assertEqual((message.empty, message.limit, message.field("items"), message.field("global")), (None, 0, [], "ZERO"))
+        self.assertEqual(
+            (message.empty, message.limit, message.field("items"), message.field("global")), (None, 0, [], "ZERO")
+        )
         self.assertNotIn("limit", message)
         self.assertIn("empty", self.schema.decode("Outer", self.schema.encode("Outer", {"empty": {}})))
 

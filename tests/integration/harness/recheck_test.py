@@ -31,8 +31,9 @@ class Recheck(unittest.TestCase):
         self.path = Path(directory.name)
 
     def check(self, *words: str) -> subprocess.CompletedProcess[str]:
-        return subprocess.run([ROOT / "jepsen" / "run", "check", *words], cwd=self.path, capture_output=True, text=True,
-                              check=False)
+        return subprocess.run(
+            [ROOT / "jepsen" / "run", "check", *words], cwd=self.path, capture_output=True, text=True, check=False
+        )
 
     def page(self, history: str, code: int) -> str:
         (self.path / "other.edn").write_text(history, encoding="utf-8")
@@ -54,15 +55,23 @@ class Recheck(unittest.TestCase):
 
     def test_names_the_initial_value_only_if_the_verdict_depends_on_it(self) -> None:
         read = "{:process 2 :type :invoke :f :read :value nil}\n{:process 2 :type :ok :f :read :value %d}\n"
-        txn = "{:process 0 :type :invoke :f :txn :value [[:r 1 nil]]}\n{:process 0 :type :ok :f :txn :value [[:r 1 0]]}\n"
+        txn = (
+            "{:process 0 :type :invoke :f :txn :value [[:r 1 nil]]}\n{:process 0 :type :ok :f :txn :value [[:r 1 0]]}\n"
+        )
         for history, words, code, notes in (
-                (read % 0 + STALE % 2, (), 0, ["nil, the history is invalid"]), (txn, (), 0, ["nil, the history is invalid"]),
-                (read % 7 + STALE % 2, (), 1, ["7, the history is valid"]), (read % 0 + STALE % 2, ("--init", "0"), 0, []),
-                ((STALE % 0).replace(":value 2", ":value 0"), (), 0, []), (STALE % 1, (), 1, [])):
+            (read % 0 + STALE % 2, (), 0, ["nil, the history is invalid"]),
+            (txn, (), 0, ["nil, the history is invalid"]),
+            (read % 7 + STALE % 2, (), 1, ["7, the history is valid"]),
+            (read % 0 + STALE % 2, ("--init", "0"), 0, []),
+            ((STALE % 0).replace(":value 2", ":value 0"), (), 0, []),
+            (STALE % 1, (), 1, []),
+        ):
             (self.path / "other.edn").write_text(history, encoding="utf-8")
             done = self.check("other.edn", "--json", *words)
-            self.assertEqual((done.returncode, json.loads(done.stdout)["notes"]),
-                             (code, [f"the verdict assumes that registers start at 0. With --init {note}" for note in notes]))
+            self.assertEqual(
+                (done.returncode, json.loads(done.stdout)["notes"]),
+                (code, [f"the verdict assumes that registers start at 0. With --init {note}" for note in notes]),
+            )
 
     def test_a_history_without_a_success_is_unknown(self) -> None:
         for outcome in (":info", ":fail"):
@@ -71,8 +80,13 @@ class Recheck(unittest.TestCase):
     def test_reads_a_history_from_an_inherited_file(self) -> None:
         (self.path / "other.edn").write_text(STALE % 2, encoding="utf-8")
         with open(self.path / "other.edn", "rb") as file:
-            done = subprocess.run([ROOT / "jepsen" / "run", "check", f"/dev/fd/{file.fileno()}"], pass_fds=[file.fileno()],
-                                  capture_output=True, text=True, check=False)
+            done = subprocess.run(
+                [ROOT / "jepsen" / "run", "check", f"/dev/fd/{file.fileno()}"],
+                pass_fds=[file.fileno()],
+                capture_output=True,
+                text=True,
+                check=False,
+            )
         self.assertEqual(done.returncode, 0, done.stderr)
 
     def test_names_an_anomaly_and_its_cycle(self) -> None:
@@ -83,8 +97,11 @@ class Recheck(unittest.TestCase):
 
     def test_says_what_it_cannot_do(self) -> None:
         (self.path / "other.edn").write_text(STALE % 1, encoding="utf-8")
-        for words, code, why in ((("none.edn",), 66, "cannot open"), (("other.edn", "other.edn"), 64, "one history"),
-                                 (("other.edn", "--model", "lock"), 65, "--model register")):
+        for words, code, why in (
+            (("none.edn",), 66, "cannot open"),
+            (("other.edn", "other.edn"), 64, "one history"),
+            (("other.edn", "--model", "lock"), 65, "--model register"),
+        ):
             done = self.check(*words, "--report", "out.html")
             self.assertEqual(done.returncode, code, done.stderr)
             self.assertIn(why, done.stderr)

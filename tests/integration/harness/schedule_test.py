@@ -44,10 +44,18 @@ class Schedules(unittest.TestCase):
                 fault_list.check(fault_list.parse(f"duel@1-5,{other}@2-3", 1), 9)
 
     def test_membership_changes_overlap_only_node_faults_that_allow_it(self):
-        for other, expected in (("kill-all", True), ("pause-one", True), ("halves", True), ("outage", False), ("duel", False)):
+        for other, expected in (
+            ("kill-all", True),
+            ("pause-one", True),
+            ("halves", True),
+            ("outage", False),
+            ("duel", False),
+        ):
             events = schedule(["members", "replace", other], 1, 600)
             fault_list.check(events, 600)
-            self.assertEqual(any(one.until > following.at for one, following in zip(events, events[1:])), expected, other)
+            self.assertEqual(
+                any(one.until > following.at for one, following in zip(events, events[1:])), expected, other
+            )
 
     def test_halves_splits_the_voters_as_evenly_as_possible(self):
         for voters, learners, sizes in ((3, set(), [1, 2]), (4, set(), [2, 2]), (4, {5}, [2, 2]), (5, {6}, [2, 3])):
@@ -69,6 +77,7 @@ class Schedules(unittest.TestCase):
 
             def __iter__(self):
                 return iter(self.nodes)
+
         chosen = []
         for _ in range(2):
             it = REGISTRY["kill-minority"]()
@@ -78,8 +87,9 @@ class Schedules(unittest.TestCase):
         self.assertEqual(len(chosen[0]), 2)
 
     def test_unknown_names_list_the_known_ones(self):
-        with self.assertRaisesRegex(NemesisError,
-                                    "unknown nemesis 'kil'. Did you mean 'kill'. Available: .*partitions.*kill-one"):
+        with self.assertRaisesRegex(
+            NemesisError, "unknown nemesis 'kil'. Did you mean 'kill'. Available: .*partitions.*kill-one"
+        ):
             nemesis.parse("kil")
         others = [name for name in nemesis.GROUPS["kill"] if name != "kill-one"]
         self.assertEqual(nemesis.parse("kill-one,kill,none"), ["kill-one", *others])

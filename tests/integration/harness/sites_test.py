@@ -12,7 +12,9 @@ class Sites(unittest.TestCase):
         """All endpoints but one are learned from the cluster, and must stay at the site too."""
         for site, routes in cluster.network.client_routes.items():
             timeout = "60s" if site in expected else "200ms"
-            code, _, error = cluster.quorate("--route", routes, "--deadline", timeout, "get", "key", ids=(1,), timeout=90)
+            code, _, error = cluster.quorate(
+                "--route", routes, "--deadline", timeout, "get", "key", ids=(1,), timeout=90
+            )
             self.assertEqual(code == 0, site in expected, (site, error))
 
     def test_on_each_available_network(self):

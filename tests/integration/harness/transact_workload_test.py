@@ -14,7 +14,18 @@ from processes import ROOT
 class TransactWorkload(unittest.TestCase):
     def run_test(self, *arguments):
         out = Path(self.enterContext(tempfile.TemporaryDirectory()))
-        command = [sys.executable, ROOT / "jepsen" / "run", "test", "-w", "transact", "--timeout", "5s", "--out", out, *arguments]
+        command = [
+            sys.executable,
+            ROOT / "jepsen" / "run",
+            "test",
+            "-w",
+            "transact",
+            "--timeout",
+            "5s",
+            "--out",
+            out,
+            *arguments,
+        ]
         done = subprocess.run(list(map(str, command)), capture_output=True, text=True, timeout=200, check=False)
         return done.returncode, done.stdout + done.stderr, out
 
@@ -28,7 +39,9 @@ class TransactWorkload(unittest.TestCase):
     def test_a_missed_insert_is_reported_as_a_phantom(self):
         control = "unchanged-misses-inserts"
         for seed in range(1, 11):
-            code, said, out = self.run_test("--control", control, "--nodes", 1, "--time", 1, "--rate", 2000, "--seed", seed)
+            code, said, out = self.run_test(
+                "--control", control, "--nodes", 1, "--time", 1, "--rate", 2000, "--seed", seed
+            )
             if code != VALID:
                 break
         self.assertEqual(code, INVALID, said)

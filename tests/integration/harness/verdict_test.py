@@ -46,7 +46,10 @@ HISTORIES = {
     "not-failed": ("register", [op("write", 0, value="a", type="fail"), read(10, "a", 1, 1)]),
     "duplicate": ("register", [write(0, "a", 1), read(10, "a", 2, 2)]),
     "log-diverged": ("register", [write(0, "a", 1), read(10, "b", 1, 1)]),
-    "wrong-sum": ("counter", [op("add", 0, value=1, result=1, revision=1), op("add", 10, value=1, result=3, revision=2)]),
+    "wrong-sum": (
+        "counter",
+        [op("add", 0, value=1, result=1, revision=1), op("add", 10, value=1, result=3, revision=2)],
+    ),
     "wrong-value": ("register", [write(0, "a", 1), write(10, "b", 2), read(20, "a", 1, 2, "bounded", max_age_us=9)]),
     "wrong-comparison": ("register", [write(0, "a", 1), op("cas", 10, value=["b", "c"], revision=2)]),
     "stale-read": ("register", [write(0, "a", 1), read(10, None, 0, 0), rejected(20, "FUTURE_TOKEN", have=0, want=1)]),
@@ -66,8 +69,11 @@ LOST, STALE, BOUND = "Acknowledged writes were lost", "Stale reads violated line
 RECORDED = {
     "unconfirmed-read": (STALE, "refusals:future-token strong:stale-read certificates:"),
     "last-contact": (BOUND, "bounded: certificates:"),
-    "ack-before-sync": (LOST, "strong:log-diverged strong:wrong-value exactly-once:lost-write exactly-once:wrong-sum "
-                              "strong:stale-read strong:write-order eventual: certificates:log-diverged certificates:"),
+    "ack-before-sync": (
+        LOST,
+        "strong:log-diverged strong:wrong-value exactly-once:lost-write exactly-once:wrong-sum "
+        "strong:stale-read strong:write-order eventual: certificates:log-diverged certificates:",
+    ),
     "no-dedupe": ("Writes took effect twice", "exactly-once:duplicate"),
     "ignored-idempotency-keys": ("Increments or appends did not add up", "exactly-once:wrong-sum"),
     "deferred-twice": ("Writes took effect twice", "exactly-once:duplicate"),
@@ -126,10 +132,16 @@ class VerdictTest(unittest.TestCase):
 
     def check(self, model, operations, *more):
         """Returns the results of quorate-check."""
-        lines = [{"format": "quorate-history-1", "workload": model, "nodes": 3},
-                 *({"op": i, "client": i, **one} for i, one in enumerate(operations, 1)), *more, {"end": 99 * SECOND}]
+        lines = [
+            {"format": "quorate-history-1", "workload": model, "nodes": 3},
+            *({"op": i, "client": i, **one} for i, one in enumerate(operations, 1)),
+            *more,
+            {"end": 99 * SECOND},
+        ]
         self.history.write_text("".join(json.dumps(line) + "\n" for line in lines))
-        done = subprocess.run([BIN / "quorate-check", "--results", self.results, self.history], capture_output=True, text=True)
+        done = subprocess.run(
+            [BIN / "quorate-check", "--results", self.results, self.history], capture_output=True, text=True
+        )
         self.assertLessEqual(done.returncode, 2, done.stderr)
         return json.loads(self.results.read_text())
 
@@ -151,13 +163,19 @@ class VariedCalls(VerdictTest):
 
     def test_impatient_calls_do_not_count_against_availability(self):
         for impatient, expected in ((True, set()), (False, {"availability"})):
-            late = [op("write", 10 * i, value=f"v{i}", type="info", error={"code": "DEADLINE"}, impatient=impatient)
-                    for i in range(1, 20)]
+            late = [
+                op("write", 10 * i, value=f"v{i}", type="info", error={"code": "DEADLINE"}, impatient=impatient)
+                for i in range(1, 20)
+            ]
             self.assertEqual(self.violated("register", write(0, "a", 1), *late), expected)
 
     def test_a_rejection_in_a_session_needs_a_reason(self):
-        for code, session_of_unknown, expected in (("OUT_OF_ORDER", 7, set()), ("OUT_OF_ORDER", 8, {"refusals"}),
-                                                   ("SESSION_SEQ_GONE", 7, {"refusals"}), ("COMPARE_FAILED", 7, {"refusals"})):
+        for code, session_of_unknown, expected in (
+            ("OUT_OF_ORDER", 7, set()),
+            ("OUT_OF_ORDER", 8, {"refusals"}),
+            ("SESSION_SEQ_GONE", 7, {"refusals"}),
+            ("COMPARE_FAILED", 7, {"refusals"}),
+        ):
             unknown = op("write", 10, value="b", type="info", session=session_of_unknown, seq=1)
             later = op("write", 20, value="c", type="fail", session=7, seq=2, error={"code": code, "class": "final"})
             self.assertEqual(self.violated("register", write(0, "a", 1), unknown, later), expected, code)
@@ -188,7 +206,9 @@ class Headlines(VerdictTest):
             source = path.read_text()
             constants = dict(re.findall(r'string_view (k\w+) = "(.*?)"', source))
             names |= {constants.get(name, name) for name in re.findall(r'\.Violated\(\s*"?([\w-]+)"?,', source)}
-            names |= set(re.findall(r'violation\.checker = "(.*?)"', source) + re.findall(r'"(G\d[a-z-]*|G-[a-z-]+)"', source))
+            names |= set(
+                re.findall(r'violation\.checker = "(.*?)"', source) + re.findall(r'"(G\d[a-z-]*|G-[a-z-]+)"', source)
+            )
         for path in (ROOT / "jepsen" / "harness").rglob("*.py"):
             names |= set(re.findall(r'(?:row|Tally)\("([\w-]+)", (?!"unknown")', path.read_text()))
         names -= {"name_", "checker"}  # variables, whose values are listed above
@@ -200,8 +220,11 @@ class Headlines(VerdictTest):
             self.assertTrue(terminal.summary(results).endswith(f"\n{causes.CAUSES[name]} ({name} ×1)."), name)
         stated = {one.checker for one in (properties.LINEARIZABILITY, *properties.OTHERS)}
         stated |= {"linearizable", "serializable", "nodes", "read-back"}
-        self.assertEqual({name for name in names - stated if not name.startswith("G")}, {"lost update", "phantom"},
-                         "each needs a property")
+        self.assertEqual(
+            {name for name in names - stated if not name.startswith("G")},
+            {"lost update", "phantom"},
+            "each needs a property",
+        )
 
     def test_every_injected_bug_has_its_headline(self):
         names = {*plan.controls(), *plan.client_controls(), *controls.REAL} - set(injected.HARMLESS)
@@ -248,18 +271,24 @@ class Properties(VerdictTest):
         unbound = read(20, None, 0, 0, "bounded", max_age_us=1, on_unmet="serve")
         results = self.check("register", [write(0, "a", 1), read(10, "a", 1, 1), unbound])
         judged, (shown, printed) = self.judged(results), self.render(results)
-        self.assertEqual([judged[name] for name in ("Linearizability", "Durability", "Bounded staleness")],
-                         [("holds", 2), ("not checked", 0), ("not checked", 0)])
+        self.assertEqual(
+            [judged[name] for name in ("Linearizability", "Durability", "Bounded staleness")],
+            [("holds", 2), ("not checked", 0), ("not checked", 0)],
+        )
         self.assertIn("Valid Linearizable: 2 operations checked.", shown)
         self.assertIn("Bounded staleness – not checked", shown)
         self.assertRegex(printed, r"Linearizability +holds +2 operations\n +Bounded staleness +NOT CHECKED")
 
     def test_a_lock_workload_is_not_called_linearizable(self):
         results = self.check("lock", [op("acquire", 0, result=5, revision=5)])
-        self.assertIn("Mutual exclusion: no violations in 1 operation. Linearizability was not checked.", self.render(results)[0])
+        self.assertIn(
+            "Mutual exclusion: no violations in 1 operation. Linearizability was not checked.", self.render(results)[0]
+        )
         judged = self.judged(results)
-        self.assertEqual([judged[name][0] for name in ("Linearizability", "Durability", "Mutual exclusion")],
-                         ["not checked", "not checked", "holds"])
+        self.assertEqual(
+            [judged[name][0] for name in ("Linearizability", "Durability", "Mutual exclusion")],
+            ["not checked", "not checked", "holds"],
+        )
 
     def test_a_stale_read_leaves_durability_intact(self):
         judged = self.judged(self.check(*HISTORIES["stale-read"]) | {"coverage": {"crashes": {"kill": 1}}})
@@ -277,8 +306,10 @@ class Properties(VerdictTest):
 
     def test_a_wrong_value_is_not_blamed_on_staleness(self):
         judged = self.judged(self.check(*HISTORIES["wrong-value"]))
-        self.assertEqual([judged[name][0] for name in ("Consistent prefix", "Bounded staleness", "Linearizability")],
-                         ["violated", "unknown", "unknown"])
+        self.assertEqual(
+            [judged[name][0] for name in ("Consistent prefix", "Bounded staleness", "Linearizability")],
+            ["violated", "unknown", "unknown"],
+        )
 
     def test_an_undecided_search_is_unknown(self):
         row = outcome.row("linearizable", "unknown", "no time", 9)
@@ -291,8 +322,13 @@ class Properties(VerdictTest):
 class Outages(VerdictTest):
     def outage(self, nodes, until):
         """Strong reads fail from 1 s to 6.47 s."""
-        reads = [*(rejected(at, "NO_LEADER") for at in range(SECOND, 6 * SECOND, SECOND // 2)), read(6_469_995, None, 0, 0)]
-        results = self.check("register", reads, {"fault": "kill", "id": 1, "at": SECOND, "until": until, "nodes": nodes})
+        reads = [
+            *(rejected(at, "NO_LEADER") for at in range(SECOND, 6 * SECOND, SECOND // 2)),
+            read(6_469_995, None, 0, 0),
+        ]
+        results = self.check(
+            "register", reads, {"fault": "kill", "id": 1, "at": SECOND, "until": until, "nodes": nodes}
+        )
         return results, *self.render(results)
 
     def test_an_outage_without_a_majority_is_explained(self):

@@ -26,8 +26,23 @@ def jepsen(*arguments):
 class Harness(unittest.TestCase):
     def test_watchers_follow_the_cluster_while_every_member_is_replaced(self):
         with tempfile.TemporaryDirectory() as out:
-            code, said = jepsen("test", "-w", "watch", "-n", "replace-all", "--time", 8, "--rate", 100, "--timeout", "5s",
-                                "--seed", 1, "--out", out)
+            code, said = jepsen(
+                "test",
+                "-w",
+                "watch",
+                "-n",
+                "replace-all",
+                "--time",
+                8,
+                "--rate",
+                100,
+                "--timeout",
+                "5s",
+                "--seed",
+                1,
+                "--out",
+                out,
+            )
             self.assertEqual(code, VALID, said)
             rows = {row["name"]: row for row in json.loads((Path(out) / "results.json").read_text())["checkers"]}
             self.assertGreater(rows["liveness"]["checked"], 0)
@@ -38,9 +53,11 @@ class Harness(unittest.TestCase):
                 self.assertTrue((Path(out) / f"node{new}.log").read_text())
 
     def test_unsuitable_combinations_are_rejected(self):
-        for arguments, message in ((("-w", "lock", "-n", "replace-all,members"), "cannot be combined with members"),
-                                   (("-w", "all-features", "-n", "replace-all"), "cannot be combined with all-features"),
-                                   (("-w", "watch", "--control", "lock-barging"), "pass -w lock")):
+        for arguments, message in (
+            (("-w", "lock", "-n", "replace-all,members"), "cannot be combined with members"),
+            (("-w", "all-features", "-n", "replace-all"), "cannot be combined with all-features"),
+            (("-w", "watch", "--control", "lock-barging"), "pass -w lock"),
+        ):
             with self.subTest(arguments):
                 code, said = jepsen("test", *arguments)
                 self.assertEqual((code, message in said), (USAGE, True), said)
@@ -59,9 +76,23 @@ class InjectedBugs(ClusterTest):
         self.quorate("del", "--from", "", "--yes")
         with tempfile.TemporaryDirectory() as directory:
             history, results = Path(directory) / "history.jsonl", Path(directory) / "results.json"
-            code, said = run(BIN / "quorate-workload", "--workload", controls.RECIPES[name]["workload"], "--control", name,
-                             "--endpoints", self.cluster.endpoints(), "--clients", 8, "--time", "1s", "--seed", seed,
-                             "--history", history)
+            code, said = run(
+                BIN / "quorate-workload",
+                "--workload",
+                controls.RECIPES[name]["workload"],
+                "--control",
+                name,
+                "--endpoints",
+                self.cluster.endpoints(),
+                "--clients",
+                8,
+                "--time",
+                "1s",
+                "--seed",
+                seed,
+                "--history",
+                history,
+            )
             self.assertEqual(code, 0, said)
             code, said = run(BIN / "quorate-check", "--results", results, history)
             self.assertIn(code, (VALID, INVALID), said)

@@ -64,23 +64,31 @@ class Http(ClusterTest):
     def test_the_manual_shows_what_happens(self):
         ran = 0
         for command, printed in examples(MANUAL.read_text(encoding="utf-8")):
-            command = re.sub(r"127\.0\.0\.1:720(\d)", lambda at: f"127.0.0.1:{self.cluster[int(at[1])].http_port}", command)
-            done = subprocess.run(["curl", "-sS", *shlex.split(command)[1:]], capture_output=True, text=True, timeout=15,
-                                  check=True)
+            command = re.sub(
+                r"127\.0\.0\.1:720(\d)", lambda at: f"127.0.0.1:{self.cluster[int(at[1])].http_port}", command
+            )
+            done = subprocess.run(
+                ["curl", "-sS", *shlex.split(command)[1:]], capture_output=True, text=True, timeout=15, check=True
+            )
             self.assertRegex(done.stdout.replace("\r", "").strip(), re.compile(f"^{pattern(printed)}$"), command)
             ran += 1
         self.assertGreater(ran, 5)
 
     def test_a_manual_that_shows_something_else_is_found(self):
-        (command, printed), = examples("```console\n$ curl x\n{\"index\":17,\"token\":\"…\"}\n```\n")
+        ((command, printed),) = examples('```console\n$ curl x\n{"index":17,"token":"…"}\n```\n')
         self.assertEqual(command, "curl x")
         self.assertRegex('{"index":3,"token":"q1"}', f"^{pattern(printed)}$")
         self.assertNotRegex('{"index":3,"found":"q1"}', f"^{pattern(printed)}$")
 
     def test_bytes_of_any_kind_come_back_as_they_went(self):
         value = bytes(range(256)) * 4000
-        for key, path in ((b"plain", "plain"), (b"a/b c", "a/b%20c"), (b"\xff\x00%", "%FF%00%25"), (b"/", "/"),
-                          (b"a+b?", "a+b%3F")):
+        for key, path in (
+            (b"plain", "plain"),
+            (b"a/b c", "a/b%20c"),
+            (b"\xff\x00%", "%FF%00%25"),
+            (b"/", "/"),
+            (b"a+b?", "a+b%3F"),
+        ):
             with self.subTest(path):
                 self.assertEqual(self.ask("PUT", f"/v1/keys/{path}", value)[0], 200)
                 status, header, body = self.ask("GET", f"/v1/keys/{path}", node=self.cluster[2])
@@ -120,9 +128,13 @@ class Http(ClusterTest):
         line = json.loads(self.ask("GET", "/v1/keys?key=touched")[2])
         self.assertTrue(3_500_000 < line["ttl_ms"] <= 3_600_000, line)
         self.assertEqual(self.ask("PATCH", "/v1/keys/touched?ttl=forever", If_Match=header["ETag"])[0], 200)
-        operations = [{"operation": "put", "key": "mortal/2", "value": "x", "ttl_ms": 500},
-                      {"operation": "touch", "key": "touched", "ttl_ms": 0}]
-        self.assertEqual(self.ask("POST", "/v1/txn", json.dumps({"then": operations}), Content_Type="application/json")[0], 200)
+        operations = [
+            {"operation": "put", "key": "mortal/2", "value": "x", "ttl_ms": 500},
+            {"operation": "touch", "key": "touched", "ttl_ms": 0},
+        ]
+        self.assertEqual(
+            self.ask("POST", "/v1/txn", json.dumps({"then": operations}), Content_Type="application/json")[0], 200
+        )
         for key in ("mortal", "mortal/2"):
             wait_until(lambda key=key: self.ask("GET", f"/v1/keys/{key}")[0] == 404, 15, f"{key} to go")
         status, header, _ = self.ask("GET", "/v1/keys/touched")
@@ -133,12 +145,18 @@ class Http(ClusterTest):
     def test_a_long_scan_is_one_state_and_ends_properly(self):
         count = 3000
         for begin in range(0, count, 100):
-            operations = [{"operation": "put", "key": f"long/{n:05}", "value": "x" * 1000} for n in range(begin, begin + 100)]
-            status, _, body = self.ask("POST", "/v1/txn", json.dumps({"then": operations}), Content_Type="application/json")
+            operations = [
+                {"operation": "put", "key": f"long/{n:05}", "value": "x" * 1000} for n in range(begin, begin + 100)
+            ]
+            status, _, body = self.ask(
+                "POST", "/v1/txn", json.dumps({"then": operations}), Content_Type="application/json"
+            )
             self.assertEqual(status, 200, body)
         _, header, body = self.ask("GET", "/v1/keys?prefix=long/")
         self.assertEqual(header["Transfer-Encoding"], "chunked")
-        self.assertEqual([json.loads(line)["key"] for line in body.splitlines()], [f"long/{n:05}" for n in range(count)])
+        self.assertEqual(
+            [json.loads(line)["key"] for line in body.splitlines()], [f"long/{n:05}" for n in range(count)]
+        )
         self.assertEqual(json.loads(self.ask("GET", "/v1/keys?prefix=long/&count")[2]), {"count": count})
         self.assertEqual(len(self.ask("GET", "/v1/keys?prefix=long/&limit=1234&keys-only")[2].splitlines()), 1234)
         for _ in range(40):  # more than a node keeps scans for one client
@@ -151,33 +169,34 @@ class Http(ClusterTest):
     def test_wrong_requests_say_what_is_wrong(self):
         as_json = {"Content_Type": "application/json"}
         for status, request, fields, told in (
-                (404, ("GET", "/v1/keys/nothing"), {}, "key not found"),
-                (404, ("GET", "/v1/no/such"), {}, "/v1/txn"),
-                (405, ("POST", "/v1/keys/a", b""), {}, "PATCH"),
-                (400, ("GET", "/v1/keys/a?raed=strong"), {}, "raed"),
-                (400, ("GET", "/v1/keys/a?read=fresh"), {}, "fresh"),
-                (400, ("GET", "/v1/keys/%4"), {}, "%"),
-                (400, ("PATCH", "/v1/keys/a"), {}, "incr"),
-                (400, ("DELETE", "/v1/keys"), {}, "yes"),
-                (413, ("GET", "/v1/keys/" + "k" * 4097), {}, "4096"),
-                (413, ("PUT", "/v1/keys/a", b"x" * ((1 << 20) + 1)), {}, "1048576"),
-                (413, ("PUT", "/v1/keys/a", b"x" * (3 << 20)), {}, "body"),
-                (415, ("POST", "/v1/txn", b"{}"), {}, "application/json"),
-                (400, ("POST", "/v1/txn", b"{"), as_json, "JSON"),
-                (400, ("POST", "/v1/txn", b'{"when":[]}'), as_json, "when"),
-                (400, ("POST", "/v1/txn", b'{"if":[{"key":"a","indx":1}]}'), as_json, "indx"),
-                (400, ("POST", "/v1/txn", b"[" * 100_000), as_json, "JSON"),
-                (400, ("POST", "/v1/txn", b'{"if":[{"key":"a","index":1,"value":"x"}]}'), as_json, "exactly one"),
-                (400, ("POST", "/v1/txn", b'{"if":[{"key":"a","index":1}],"if":[]}'), as_json, "twice"),
-                (400, ("POST", "/v1/txn", b'{"then":[{"operation":"incr","key":"a","value":"5"}]}'), as_json, "value"),
-                (400, ("PATCH", "/v1/keys/a?incr", b"5"), {}, "body"),
-                (400, ("PUT", "/v1/keys/a", b"x"), {"If_Match": ""}, "If-Match"),
-                (400, ("DELETE", "/v1/keys?prefix=a/&prefix=b/"), {}, "twice"),
-                (400, ("GET", "/v1/keys?key=a&prefix=b/"), {}, "key"),
-                (400, ("GET", "/v1/keys?count&limit=5"), {}, "limit"),
-                (501, ("PUT", "/v1/keys/a", iter([b"x"])), {"Transfer_Encoding": "gzip, chunked"}, "chunked"),
-                (403, ("GET", "/v1/keys/a"), {"Host": "evil.example"}, "name"),
-                (403, ("PUT", "/v1/keys/a", b"x"), {"Origin": "http://evil.example"}, "cross-origin")):
+            (404, ("GET", "/v1/keys/nothing"), {}, "key not found"),
+            (404, ("GET", "/v1/no/such"), {}, "/v1/txn"),
+            (405, ("POST", "/v1/keys/a", b""), {}, "PATCH"),
+            (400, ("GET", "/v1/keys/a?raed=strong"), {}, "raed"),
+            (400, ("GET", "/v1/keys/a?read=fresh"), {}, "fresh"),
+            (400, ("GET", "/v1/keys/%4"), {}, "%"),
+            (400, ("PATCH", "/v1/keys/a"), {}, "incr"),
+            (400, ("DELETE", "/v1/keys"), {}, "yes"),
+            (413, ("GET", "/v1/keys/" + "k" * 4097), {}, "4096"),
+            (413, ("PUT", "/v1/keys/a", b"x" * ((1 << 20) + 1)), {}, "1048576"),
+            (413, ("PUT", "/v1/keys/a", b"x" * (3 << 20)), {}, "body"),
+            (415, ("POST", "/v1/txn", b"{}"), {}, "application/json"),
+            (400, ("POST", "/v1/txn", b"{"), as_json, "JSON"),
+            (400, ("POST", "/v1/txn", b'{"when":[]}'), as_json, "when"),
+            (400, ("POST", "/v1/txn", b'{"if":[{"key":"a","indx":1}]}'), as_json, "indx"),
+            (400, ("POST", "/v1/txn", b"[" * 100_000), as_json, "JSON"),
+            (400, ("POST", "/v1/txn", b'{"if":[{"key":"a","index":1,"value":"x"}]}'), as_json, "exactly one"),
+            (400, ("POST", "/v1/txn", b'{"if":[{"key":"a","index":1}],"if":[]}'), as_json, "twice"),
+            (400, ("POST", "/v1/txn", b'{"then":[{"operation":"incr","key":"a","value":"5"}]}'), as_json, "value"),
+            (400, ("PATCH", "/v1/keys/a?incr", b"5"), {}, "body"),
+            (400, ("PUT", "/v1/keys/a", b"x"), {"If_Match": ""}, "If-Match"),
+            (400, ("DELETE", "/v1/keys?prefix=a/&prefix=b/"), {}, "twice"),
+            (400, ("GET", "/v1/keys?key=a&prefix=b/"), {}, "key"),
+            (400, ("GET", "/v1/keys?count&limit=5"), {}, "limit"),
+            (501, ("PUT", "/v1/keys/a", iter([b"x"])), {"Transfer_Encoding": "gzip, chunked"}, "chunked"),
+            (403, ("GET", "/v1/keys/a"), {"Host": "evil.example"}, "name"),
+            (403, ("PUT", "/v1/keys/a", b"x"), {"Origin": "http://evil.example"}, "cross-origin"),
+        ):
             with self.subTest(request[:2], told=told):
                 self.assertIn(told, self.refuse(status, *request, **fields)["message"])
         self.ask("PUT", "/v1/keys/word", b"x")
@@ -192,22 +211,32 @@ class Http(ClusterTest):
         head = self.raw(b"HEAD /v1/keys/c HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
         self.assertIn(b"Content-Length: 5", head)
         self.assertTrue(head.endswith(b"\r\n\r\n"))
-        put = self.raw(b"PUT /v1/keys/c HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n"
-                       b"3\r\nabc\r\n2\r\nde\r\n0\r\n\r\n")
+        put = self.raw(
+            b"PUT /v1/keys/c HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\nTransfer-Encoding: chunked\r\n\r\n"
+            b"3\r\nabc\r\n2\r\nde\r\n0\r\n\r\n"
+        )
         self.assertIn(b"200 OK", put)
         self.assertEqual(self.ask("GET", "/v1/keys/c")[2], b"abcde")
         with socket.create_connection((self.cluster[1].host, self.cluster[1].http_port), timeout=15) as peer:
-            peer.sendall(b"PUT /v1/keys/c HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\nExpect: 100-continue\r\n\r\n")
+            peer.sendall(
+                b"PUT /v1/keys/c HTTP/1.1\r\nHost: localhost\r\nContent-Length: 2\r\nExpect: 100-continue\r\n\r\n"
+            )
             self.assertIn(b"100 Continue", peer.recv(1000))
             peer.sendall(b"ok")
             self.assertIn(b"200 OK", peer.recv(1000))
 
     def test_endless_requests_come_to_an_end(self):
         chunked = b"PUT /v1/keys/endless HTTP/1.1\r\nHost: localhost\r\nTransfer-Encoding: chunked\r\n\r\n"
-        for begin, more in ((b"GET /v1/keys/endless HTTP/1.1\r\n", b"X-More: %s\r\n" % (b"x" * 1000)),
-                            (b"GET /v1/keys/", b"x" * 1000), (chunked, b"3e8\r\n%s\r\n" % (b"x" * 1000)),
-                            (chunked + b"1;", b"x" * 1000), (chunked + b"0\r\n", b"X-More: %s\r\n" % (b"x" * 1000))):
-            with self.subTest(begin), socket.create_connection((self.cluster[1].host, self.cluster[1].http_port), 15) as peer:
+        for begin, more in (
+            (b"GET /v1/keys/endless HTTP/1.1\r\n", b"X-More: %s\r\n" % (b"x" * 1000)),
+            (b"GET /v1/keys/", b"x" * 1000),
+            (chunked, b"3e8\r\n%s\r\n" % (b"x" * 1000)),
+            (chunked + b"1;", b"x" * 1000),
+            (chunked + b"0\r\n", b"X-More: %s\r\n" % (b"x" * 1000)),
+        ):
+            with self.subTest(begin), socket.create_connection(
+                (self.cluster[1].host, self.cluster[1].http_port), 15
+            ) as peer:
                 peer.sendall(begin)
                 sent = 0
                 while not select.select([peer], [], [], 0)[0]:
@@ -221,7 +250,9 @@ class Http(ClusterTest):
         self.assertEqual(self.ask("GET", "/v1/keys/a", X_Request_Id="mine-7")[1]["X-Request-Id"], "mine-7")
         given = [self.ask("GET", "/v1/keys/a")[1]["X-Request-Id"] for _ in range(2)]
         self.assertEqual(len(set(given)), 2)
-        self.assertEqual(self.refuse(413, "GET", "/v1/keys/" + "k" * 4097, X_Request_Id="mine-8")["request_id"], "mine-8")
+        self.assertEqual(
+            self.refuse(413, "GET", "/v1/keys/" + "k" * 4097, X_Request_Id="mine-8")["request_id"], "mine-8"
+        )
 
     def test_more_connections_than_there_may_be_shut_nobody_out(self):
         soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
@@ -278,7 +309,9 @@ class Http(ClusterTest):
         leader.kill()
         try:
             before = int(self.ask("GET", "/v1/keys/sum?deadline=10s", node=others[0])[2])
-            wait_until(lambda: int(self.ask("GET", "/v1/keys/sum", node=others[0])[2]) > before + 100, 10, "no more increments")
+            wait_until(
+                lambda: int(self.ask("GET", "/v1/keys/sum", node=others[0])[2]) > before + 100, 10, "no more increments"
+            )
         finally:
             done.set()
             for thread in threads:

@@ -45,22 +45,44 @@ class Requests(ClusterTest):
     def test_no_write_ignores_a_header_that_restricts_it(self):
         etag = self.put("kept/1")
         delete = json.dumps({"then": [{"operation": "del", "key": "kept/1"}]}).encode()
-        writes = (("PUT", "/v1/keys/kept/1", b"2", 412), ("PATCH", "/v1/keys/kept/1?incr", b"", 412),
-                  ("DELETE", "/v1/keys/kept/1", b"", 412), ("DELETE", "/v1/keys?prefix=kept/", b"", 400),
-                  ("POST", "/v1/txn", delete, 400))
-        false = (("If-Match", '"999999"'), ("if-match", '"999998", "999999"'), ("If-Match", 'W/"999999"'), ("If-Match", '"x"'),
-                 ("If-None-Match", "*"), ("If-None-Match", f'"999999", W/{etag}'))
-        unsupported = (("If-Unmodified-Since", DATE), ("If-Range", etag), ("If", "([x])"),
-                       ("content-range", "bytes 6-9/10"), ("Range", "bytes=0-0"), ("X-HTTP-Method-Override", "GET"))
+        writes = (
+            ("PUT", "/v1/keys/kept/1", b"2", 412),
+            ("PATCH", "/v1/keys/kept/1?incr", b"", 412),
+            ("DELETE", "/v1/keys/kept/1", b"", 412),
+            ("DELETE", "/v1/keys?prefix=kept/", b"", 400),
+            ("POST", "/v1/txn", delete, 400),
+        )
+        false = (
+            ("If-Match", '"999999"'),
+            ("if-match", '"999998", "999999"'),
+            ("If-Match", 'W/"999999"'),
+            ("If-Match", '"x"'),
+            ("If-None-Match", "*"),
+            ("If-None-Match", f'"999999", W/{etag}'),
+        )
+        unsupported = (
+            ("If-Unmodified-Since", DATE),
+            ("If-Range", etag),
+            ("If", "([x])"),
+            ("content-range", "bytes 6-9/10"),
+            ("Range", "bytes=0-0"),
+            ("X-HTTP-Method-Override", "GET"),
+        )
         for method, target, body, if_false in writes:
             for header in (*false, *unsupported):
                 with self.subTest(method=method, target=target, header=header):
-                    self.assertEqual(self.ask(method, target, JSON, header, body=body)[0], if_false if header in false else 400)
+                    self.assertEqual(
+                        self.ask(method, target, JSON, header, body=body)[0], if_false if header in false else 400
+                    )
         self.assertEqual(self.ask("GET", "/v1/keys/kept/1")[1]["ETag"], etag)
 
     def test_true_conditions_let_a_write_run(self):
-        for headers in ([("If-Match", '"999999", {}')], [("If-Match", '"x"'), ("If-Match", '"999999"'), ("If-Match", "{}")],
-                        [("If-Match", "{}"), ("If-Unmodified-Since", DATE)], [("If-None-Match", '"999999", "x"')]):
+        for headers in (
+            [("If-Match", '"999999", {}')],
+            [("If-Match", '"x"'), ("If-Match", '"999999"'), ("If-Match", "{}")],
+            [("If-Match", "{}"), ("If-Unmodified-Since", DATE)],
+            [("If-None-Match", '"999999", "x"')],
+        ):
             with self.subTest(headers):
                 etag = self.put("changed")
                 filled = [(name, value.format(etag)) for name, value in headers]
@@ -77,13 +99,18 @@ class Requests(ClusterTest):
         etag = self.put("read")
         for method in ("GET", "HEAD"):
             for target, headers, status in (
-                    ("keys/read", [("If-Match", f'"999999", {etag}')], 200), ("keys/read", [("If-Match", "*")], 200),
-                    ("keys/read", [("If-Match", f"W/{etag}")], 200), ("keys/absent", [("If-Match", etag)], 404),
-                    ("keys/read", [("If-None-Match", '"999999"'), ("If-None-Match", f"W/{etag}")], 304),
-                    ("keys/read", [("If-None-Match", "*")], 304), ("keys/read", [("If-Modified-Since", DATE)], 200),
-                    ("keys/read", [("If-Match", '"999999"'), ("If-None-Match", etag)], 412),
-                    ("keys?prefix=read", [("If-Match", etag)], 412), ("keys?prefix=read", [("If-None-Match", etag)], 200),
-                    ("watch?key=read", [("If-Match", etag)], 412)):
+                ("keys/read", [("If-Match", f'"999999", {etag}')], 200),
+                ("keys/read", [("If-Match", "*")], 200),
+                ("keys/read", [("If-Match", f"W/{etag}")], 200),
+                ("keys/absent", [("If-Match", etag)], 404),
+                ("keys/read", [("If-None-Match", '"999999"'), ("If-None-Match", f"W/{etag}")], 304),
+                ("keys/read", [("If-None-Match", "*")], 304),
+                ("keys/read", [("If-Modified-Since", DATE)], 200),
+                ("keys/read", [("If-Match", '"999999"'), ("If-None-Match", etag)], 412),
+                ("keys?prefix=read", [("If-Match", etag)], 412),
+                ("keys?prefix=read", [("If-None-Match", etag)], 200),
+                ("watch?key=read", [("If-Match", etag)], 412),
+            ):
                 with self.subTest(method=method, target=target, headers=headers):
                     self.assertEqual(self.ask(method, f"/v1/{target}", *headers)[0], status)
 
@@ -93,7 +120,11 @@ class Requests(ClusterTest):
 
     def test_media_types_ignore_case(self):
         body = b'{"then": [{"operation": "get", "key": "k"}]}'
-        for media_type, status in (("Application/JSON", 200), ("application/json\t; Charset=UTF-8", 200), ("text/plain", 415)):
+        for media_type, status in (
+            ("Application/JSON", 200),
+            ("application/json\t; Charset=UTF-8", 200),
+            ("text/plain", 415),
+        ):
             self.assertEqual(self.ask("POST", "/v1/txn", ("Content-Type", media_type), body=body)[0], status)
 
     def test_parameters_are_compared_after_decoding(self):
@@ -109,12 +140,19 @@ class Requests(ClusterTest):
     def test_the_end_marker_is_opt_in_and_says_how_to_continue(self):
         for key in ("a", "b", "%FF"):
             self.put(f"page/{key}")
-        for query, end in (("prefix=page/", {"count": 3}), ("prefix=page/&limit=3", {"count": 3}), ("prefix=none/", {"count": 0}),
-                           ("prefix=page/&count", {"count": 3}), ("key=page/a&key=none", {"count": 2}),
-                           ("prefix=page/&limit=1", {"count": 1, "more": True, "next": "page/b"}),
-                           ("prefix=page/&limit=2", {"count": 2, "more": True, "next_base64": "cGFnZS//"})):
+        for query, end in (
+            ("prefix=page/", {"count": 3}),
+            ("prefix=page/&limit=3", {"count": 3}),
+            ("prefix=none/", {"count": 0}),
+            ("prefix=page/&count", {"count": 3}),
+            ("key=page/a&key=none", {"count": 2}),
+            ("prefix=page/&limit=1", {"count": 1, "more": True, "next": "page/b"}),
+            ("prefix=page/&limit=2", {"count": 2, "more": True, "next_base64": "cGFnZS//"}),
+        ):
             with self.subTest(query):
-                self.assertEqual(self.lines(f"{query}&end-marker"), [*self.lines(query), {"end": True, "more": False, **end}])
+                self.assertEqual(
+                    self.lines(f"{query}&end-marker"), [*self.lines(query), {"end": True, "more": False, **end}]
+                )
 
     def test_a_limit_at_any_page_boundary(self):
         for number in range(6):
@@ -168,7 +206,9 @@ class Authentication(ClusterTest):
     def status(self, target, login=None, method="GET", certificate=None, scheme="Basic"):
         """Also checks that exactly the replies with status 401 have a challenge."""
         node = self.cluster[1]
-        connection = http.client.HTTPSConnection(node.host, node.http_port, timeout=15, context=self.context(certificate))
+        connection = http.client.HTTPSConnection(
+            node.host, node.http_port, timeout=15, context=self.context(certificate)
+        )
         headers = [("Authorization", f"{scheme} {base64.b64encode(login.encode()).decode()}")] if login else []
         status, reply, _ = send(connection, method, target, headers=headers)
         self.assertEqual(reply.get("WWW-Authenticate", "").startswith("Basic realm="), status == 401)
@@ -176,8 +216,13 @@ class Authentication(ClusterTest):
 
     def test_missing_and_wrong_credentials_get_a_challenge_on_every_route(self):
         self.new_password("guessed")
-        for method, target in (("GET", "keys/shop/a"), ("PUT", "keys/shop/a"), ("GET", "keys?prefix=shop/"),
-                               ("DELETE", "keys?prefix=shop/"), ("GET", "watch?prefix=shop/")):
+        for method, target in (
+            ("GET", "keys/shop/a"),
+            ("PUT", "keys/shop/a"),
+            ("GET", "keys?prefix=shop/"),
+            ("DELETE", "keys?prefix=shop/"),
+            ("GET", "watch?prefix=shop/"),
+        ):
             for login in (None, "guessed:wrong", "unknown:wrong", "guessed:", "no such name:wrong"):
                 with self.subTest(method=method, target=target, login=login):
                     self.assertEqual(self.status(f"/v1/{target}", login, method), 401)
@@ -200,8 +245,11 @@ class Authentication(ClusterTest):
         passwords = urllib.request.HTTPPasswordMgrWithDefaultRealm()
         passwords.add_password(None, url, "anna", self.new_password("anna"))
         for certificate in (None, "stranger"):
-            opener = urllib.request.build_opener(urllib.request.ProxyHandler({}), urllib.request.HTTPBasicAuthHandler(passwords),
-                                                 urllib.request.HTTPSHandler(context=self.context(certificate)))
+            opener = urllib.request.build_opener(
+                urllib.request.ProxyHandler({}),
+                urllib.request.HTTPBasicAuthHandler(passwords),
+                urllib.request.HTTPSHandler(context=self.context(certificate)),
+            )
             with opener.open(urllib.request.Request(url, b"1", method="PUT"), timeout=15) as reply:
                 self.assertEqual(reply.status, 200)
 
@@ -214,8 +262,10 @@ class TraceExport(unittest.TestCase):
         with Collector() as collector:
             collector.interim = (100, 103)
             cluster = Cluster(1, flags=("--otlp-endpoint", collector.url, "--trace-sample", "1"))
-            cluster[1].environment = {"OTEL_SERVICE_NAME": "store",
-                                      "OTEL_RESOURCE_ATTRIBUTES": "service.name=other, team = a%2Cb=c,service.namespace=shop"}
+            cluster[1].environment = {
+                "OTEL_SERVICE_NAME": "store",
+                "OTEL_RESOURCE_ATTRIBUTES": "service.name=other, team = a%2Cb=c,service.namespace=shop",
+            }
             with cluster:
                 cluster.wait_ready()
                 self.assertEqual(cluster.quorate("put", "k", "v")[0], OK)

@@ -132,7 +132,9 @@ class ManyStreams(HttpTest, ClusterTest):
 
     def test_a_reader_may_shut_down_its_sending_side(self):
         peer = self.raw_watch("key=half")
-        peer.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))  # so that the node notices the close
+        peer.setsockopt(
+            socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0)
+        )  # so that the node notices the close
         peer.shutdown(socket.SHUT_WR)
         self.assertEqual(metric(self.node, "http_streams"), 1)
         self.expect(OK, "put", "half", "closed")
@@ -143,7 +145,9 @@ class ManyStreams(HttpTest, ClusterTest):
             self.expect(OK, "put", f"whole/{key}", "-", stdin=b"x" * 900_000)
         stream = self.watch(self.port, "prefix=whole/")
         appends = json.dumps({"then": [{"operation": "append", "key": f"whole/{key}", "value": "y"} for key in "abc"]})
-        self.assertEqual(self.send(self.port, "/v1/txn", "POST", appends, {"Content-Type": "application/json"}).status, 200)
+        self.assertEqual(
+            self.send(self.port, "/v1/txn", "POST", appends, {"Content-Type": "application/json"}).status, 200
+        )
         first = next_change(stream)
         rest = [next(stream) for _ in range(3)]
         self.assertEqual([name for name, _ in rest], ["change", "change", "complete"])
@@ -186,7 +190,9 @@ class SmallBudget(HttpTest, ClusterTest):
         for _ in range(64):
             self.stalled_get("/v1/keys?prefix=wide&deadline=20s")
         self.assertEqual(self.send(self.port, "/v1/keys?prefix=row1").read().count(b"\n"), 111)
-        wait_until(lambda: self.send(self.port, "/v1/keys?prefix=row").read().count(b"\n") == 600, 10, "no room was made")
+        wait_until(
+            lambda: self.send(self.port, "/v1/keys?prefix=row").read().count(b"\n") == 600, 10, "no room was made"
+        )
 
     def test_unfinished_bodies_leave_room_for_small_requests(self):
         for _ in range(100):
@@ -199,7 +205,9 @@ class SmallBudget(HttpTest, ClusterTest):
         self.assertGreater(metric(self.node, 'http_rejections_total{limit="memory"}'), 0)
 
     def test_a_body_of_many_json_values_is_not_parsed(self):
-        reply = self.send(self.port, "/v1/txn", "POST", json.dumps({"if": [0] * 70_000}), {"Content-Type": "application/json"})
+        reply = self.send(
+            self.port, "/v1/txn", "POST", json.dumps({"if": [0] * 70_000}), {"Content-Type": "application/json"}
+        )
         self.assertEqual(reply.status, 400)
         self.assertIn(b"JSON values", reply.read())
 
@@ -237,7 +245,9 @@ class OwnNames(HttpTest):
     def test_an_address_may_have_a_fully_qualified_name(self):
         node = self.start(Cluster(1, flags=("--advertise-client-addr", "Node1.example.:7001")))[1]
         hosts = ("node1.example.:7201", "node1.example", "node2.example.")
-        self.assertEqual([self.send(node.http_port, "/log", headers={"Host": host}).status for host in hosts], [200, 200, 403])
+        self.assertEqual(
+            [self.send(node.http_port, "/log", headers={"Host": host}).status for host in hosts], [200, 200, 403]
+        )
 
 
 class Secure(HttpTest, ClusterTest):
@@ -254,20 +264,43 @@ class Secure(HttpTest, ClusterTest):
         cls.anonymous = ssl.create_default_context(cafile=cls.certs / "authority.crt")
 
     def new_user(self, name, *flags):
-        out = self.expect(OK, "user", "set", name, "--roles", "clients", "--new-secret", *flags,
-                          env={**os.environ, **self.cluster.operator})
+        out = self.expect(
+            OK,
+            "user",
+            "set",
+            name,
+            "--roles",
+            "clients",
+            "--new-secret",
+            *flags,
+            env={**os.environ, **self.cluster.operator},
+        )
         return out.split()[-1].decode()
 
     def login(self, user, password, source="127.0.0.1"):
         basic = base64.b64encode(f"{user}:{password}".encode()).decode()
-        return {"context": self.anonymous, "headers": {"Authorization": f"Basic {basic}"}, "source_address": (source, 0)}
+        return {
+            "context": self.anonymous,
+            "headers": {"Authorization": f"Basic {basic}"},
+            "source_address": (source, 0),
+        }
 
     def status_for(self, host, path):
         return self.send(self.port, path, headers={"Host": host}, context=self.node.tls).status
 
     def test_pages_with_keys_or_logs_need_an_allowed_name(self):
-        for path in ("/", "/v1/keys", "/log", "/requests", "/requests/1", "/history", "/history/5", "/settings", "/entries/1",
-                     "/global"):
+        for path in (
+            "/",
+            "/v1/keys",
+            "/log",
+            "/requests",
+            "/requests/1",
+            "/history",
+            "/history/5",
+            "/settings",
+            "/entries/1",
+            "/global",
+        ):
             statuses = [self.status_for(host, path) for host in ("other.example", "KV.example:443", "a.pool.example")]
             self.assertEqual(statuses, [403, 200, 200], path)
         for path in ("/metrics", "/healthz", "/readyz"):
@@ -289,7 +322,9 @@ class Secure(HttpTest, ClusterTest):
         for _ in range(2):
             replies = [self.send(self.port, "/v1/watch?key=a", **login) for _ in range(2)]
             self.assertEqual([reply.status for reply in replies], [200, 200])
-            wait_until(lambda: b"2 watches" in self.send(self.port, "/v1/watch?key=a", **login).readline(), TIMEOUT, "no limit")
+            wait_until(
+                lambda: b"2 watches" in self.send(self.port, "/v1/watch?key=a", **login).readline(), TIMEOUT, "no limit"
+            )
             self.doCleanups()
             wait_until(lambda: metric(self.node, "http_streams") == 0, TIMEOUT, "streams are still open")
 
@@ -298,7 +333,9 @@ class Secure(HttpTest, ClusterTest):
             self.expect(OK, *arguments, env={**os.environ, **self.cluster.operator})
 
         logins = {user: self.login(user, self.new_user(user)) for user in ("kept", "revoked", "rotated")}
-        streams = {user: [self.watch(self.port, "key=secret", **login) for _ in range(2)] for user, login in logins.items()}
+        streams = {
+            user: [self.watch(self.port, "key=secret", **login) for _ in range(2)] for user, login in logins.items()
+        }
         administer("role", "set", "elsewhere", "--grant", "watch:elsewhere/")
         administer("user", "set", "revoked", "--roles", "elsewhere")
         self.new_user("rotated")
@@ -351,11 +388,12 @@ class DyingNode(http.server.BaseHTTPRequestHandler):
 class BehindNginx(HttpTest):
     def start_nginx(self, cluster, servers):
         """`servers` is the content of the http block, with "listen 80". Returns the port that is used instead."""
-        port, = free_ports(1)
+        (port,) = free_ports(1)
         temporary = " ".join(f"{kind}_temp_path tmp;" for kind in ("proxy", "client_body", "fastcgi", "uwsgi", "scgi"))
         servers = servers.replace("listen 80;", f"listen 127.0.0.1:{port};")
         (cluster.directory / "nginx.conf").write_text(
-            f"daemon off; master_process off; pid nginx.pid; events {{}} http {{ access_log off; {temporary}\n{servers}\n}}")
+            f"daemon off; master_process off; pid nginx.pid; events {{}} http {{ access_log off; {temporary}\n{servers}\n}}"
+        )
         nginx = subprocess.Popen([NGINX, "-e", "nginx.log", "-p", cluster.directory, "-c", "nginx.conf"])
         self.addCleanup(nginx.wait)
         self.addCleanup(nginx.kill)
@@ -387,7 +425,9 @@ class BehindNginx(HttpTest):
         stream = self.watch(port, "key=k", headers=browser)
         self.assertEqual(self.send(port, "/v1/keys/k", "PUT", "v" * (1 << 20), browser).status, 200)
         self.assertEqual(len(next_change(stream)["value"]), 1 << 20)
-        self.assertEqual([self.send(port, f"/v1/keys/{key}", headers=browser).status for key in ("k", "absent")], [200, 404])
+        self.assertEqual(
+            [self.send(port, f"/v1/keys/{key}", headers=browser).status for key in ("k", "absent")], [200, 404]
+        )
         cluster[1].kill()
         reply = self.send(port, "/v1/watch?key=k", headers=browser | EVENT_SOURCE)
         self.assertEqual((reply.status, reply.headers["Content-Type"]), (200, "text/event-stream"))
@@ -400,7 +440,9 @@ class BehindNginx(HttpTest):
         threading.Thread(target=node.serve_forever).start()
         self.addCleanup(node.shutdown)
         servers = re.search(r"```nginx\n(.*?)```", DEPLOYMENT.read_text(encoding="utf-8"), re.DOTALL)[1]
-        port = self.start_nginx(cluster, re.sub(r"10\.0\.0\.\d:7201", f"127.0.0.1:{node.server_port} max_fails=0", servers))
+        port = self.start_nginx(
+            cluster, re.sub(r"10\.0\.0\.\d:7201", f"127.0.0.1:{node.server_port} max_fails=0", servers)
+        )
         path = "/v1/keys/a%2Fb//c%20d?deadline=1s"
         for method, attempts in {"GET": 3, "HEAD": 3, "PUT": 1, "DELETE": 1, "PATCH": 1, "POST": 1}.items():
             node.seen = []

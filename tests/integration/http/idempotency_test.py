@@ -28,7 +28,11 @@ def send(node, method, path, key, body=None, deadline="20s", **headers):
 def result_of(reply):
     """Leaves out the fields that describe the node which answered."""
     status, key, body = reply
-    return status, key, {name: value for name, value in body.items() if name not in ("node", "term", "waited_ms", "repeated")}
+    return (
+        status,
+        key,
+        {name: value for name, value in body.items() if name not in ("node", "term", "waited_ms", "repeated")},
+    )
 
 
 def add(node, name, key, by=1):
@@ -73,8 +77,12 @@ class Repeats(ClusterTest):
         self.expect(0, "freeze", "on")
         self.addCleanup(self.expect, 0, "freeze", "off")
         for method, path in ("PATCH", "keys/frozen?incr=1"), ("DELETE", "keys?prefix=frozen"):
-            self.assertEqual(verdict_of(send(node, method, path, "frozen", deadline="2s")), (503, "unknown", True, True))
-        self.assertEqual(verdict_of(send(node, "DELETE", "keys/frozen", None, deadline="2s")), (503, "not_executed", False, None))
+            self.assertEqual(
+                verdict_of(send(node, method, path, "frozen", deadline="2s")), (503, "unknown", True, True)
+            )
+        self.assertEqual(
+            verdict_of(send(node, "DELETE", "keys/frozen", None, deadline="2s")), (503, "not_executed", False, None)
+        )
         self.assertIn("earlier attempt", self.error_of(UNKNOWN, "incr", "frozen", "--idempotency-key", "frozen"))
 
     def test_a_rejection_by_the_port_does_not_deny_it_either(self):
@@ -97,6 +105,7 @@ class Repeats(ClusterTest):
             native._send([(wire.WRITE, schema.encode("RequestHeader", {"deadline_ms": 20_000}), command)])
             error = schema.decode("ReplyHeader", native._read_frame()[1]).error
             return error and error.code, {send(node, "PATCH", "leases/77", key)[:2] for key in ("http", "", "k" * 256)}
+
         send(node, "POST", "leases", None, '{"ttl_ms": 600000, "lease": "77"}', Content_Type="application/json")
         stored = total(node, "quorate_idempotency_bytes")
         self.assertEqual(keep_alives(), (None, {(200, None)}))
@@ -107,18 +116,28 @@ class Repeats(ClusterTest):
     def test_every_kind_of_write_is_covered(self):
         node = self.cluster[2]
         transaction = json.dumps({"then": [{"operation": "incr", "key": "kinds/n"}]})
-        writes = [("PUT", "keys/kinds/a", "1", {}), ("PUT", "keys/kinds/b", "1", {"If_None_Match": "*"}),
-                  ("PUT", "keys/kinds/c", "1", {"If_Match": '"1", "2"'}), ("PATCH", "keys/kinds/a?append", "x", {}),
-                  ("PATCH", "keys/kinds/a?ttl=1h", None, {}), ("DELETE", "keys/kinds/b", None, {}),
-                  ("POST", "txn", transaction, {"Content_Type": "application/json"}),
-                  ("POST", "txn?range", transaction, {"Content_Type": "application/json"}),
-                  ("POST", "leases", '{"ttl_ms": 60000}', {"Content_Type": "application/json"}),
-                  ("DELETE", "keys?prefix=kinds/", None, {})]
+        writes = [
+            ("PUT", "keys/kinds/a", "1", {}),
+            ("PUT", "keys/kinds/b", "1", {"If_None_Match": "*"}),
+            ("PUT", "keys/kinds/c", "1", {"If_Match": '"1", "2"'}),
+            ("PATCH", "keys/kinds/a?append", "x", {}),
+            ("PATCH", "keys/kinds/a?ttl=1h", None, {}),
+            ("DELETE", "keys/kinds/b", None, {}),
+            ("POST", "txn", transaction, {"Content_Type": "application/json"}),
+            ("POST", "txn?range", transaction, {"Content_Type": "application/json"}),
+            ("POST", "leases", '{"ttl_ms": 60000}', {"Content_Type": "application/json"}),
+            ("DELETE", "keys?prefix=kinds/", None, {}),
+        ]
 
         def send_all():
-            replies = [result_of(send(node, method, path, f"kind-{number}", body, **headers))
-                       for number, (method, path, body, headers) in enumerate(writes)]
-            return [(status, key, body["error"]["code"] if body.get("error") else body) for status, key, body in replies]
+            replies = [
+                result_of(send(node, method, path, f"kind-{number}", body, **headers))
+                for number, (method, path, body, headers) in enumerate(writes)
+            ]
+            return [
+                (status, key, body["error"]["code"] if body.get("error") else body) for status, key, body in replies
+            ]
+
         first = send_all()
         self.assertEqual([status for status, _, _ in first if status >= 300], [412], first)
         self.expect(0, "put", "kinds/c", "later")
@@ -161,7 +180,11 @@ class Limits(unittest.TestCase):
         transaction = json.dumps({"then": [{"operation": "get", "key": "catalog"}]})
 
         def read(*numbers):
-            return [send(node, "POST", "txn", str(number), transaction, Content_Type="application/json")[0] for number in numbers]
+            return [
+                send(node, "POST", "txn", str(number), transaction, Content_Type="application/json")[0]
+                for number in numbers
+            ]
+
         self.assertEqual(read(*range(5)), [200] * 5)
         wait_until(lambda: b"RESULTS NEARLY FULL" in cluster.quorate("doctor")[1], 30, "no warning")
         self.assertEqual(read(5, 6, 7, 8, 0), [200, 200, 200, 429, 200])
@@ -176,9 +199,11 @@ class Limits(unittest.TestCase):
         cluster.administer("user", "set", "other", "--roles", "clients")
 
         def increment(user, key):
-            code, out, error = cluster.quorate("incr", "n", "--idempotency-key", key,
-                                               env={**os.environ, **tls_environment(certs, user)})
+            code, out, error = cluster.quorate(
+                "incr", "n", "--idempotency-key", key, env={**os.environ, **tls_environment(certs, user)}
+            )
             return int(out) if code == 0 else error.decode()
+
         replies = [increment("client", f"key-{number}") for number in range(25)]
         accepted = [reply for reply in replies if isinstance(reply, int)]
         self.assertIn("--max-idempotency-bytes", replies[-1])

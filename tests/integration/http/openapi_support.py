@@ -50,7 +50,9 @@ class DescribedApi(ClusterTest):
 
     def ask_and_check(self, method, target, sent):
         status, headers, body = self.ask(method, target, sent)
-        path = next(path for path in self.document["paths"] if re.fullmatch(re.sub("{.*}", ".+", path), target.split("?")[0]))
+        path = next(
+            path for path in self.document["paths"] if re.fullmatch(re.sub("{.*}", ".+", path), target.split("?")[0])
+        )
         response = self.resolve(self.document["paths"][path][method.lower()]["responses"][str(status)])
         schema = response["content"][headers["Content-Type"]]["schema"]
         if status == 200:

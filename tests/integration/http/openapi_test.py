@@ -5,17 +5,33 @@ import unittest
 
 from openapi_support import DescribedApi
 
-TRANSACTION = {"if": [{"key": "n", "exists": True}, {"key": "n", "is": ">", "number": -(1 << 40)}],
-               "then": [{"operation": "put", "key": "t", "value_base64": "/w==", "ttl_ms": 60_000},
-                        {"operation": "get", "key": "t"},
-                        {"operation": "incr", "key": "n", "by": 1 << 40}]}
-REQUESTS = (("PUT", "/v1/keys/k?ttl=1h", b"\xff"), ("PUT", "/v1/keys/k?return-previous=true", b"v"), ("GET", "/v1/keys/k", None),
-            ("PATCH", "/v1/keys/n?incr=5", None), ("PATCH", "/v1/keys/k?incr=1", None), ("PATCH", "/v1/keys/k?ttl=1h", None),
-            ("POST", "/v1/txn", json.dumps(TRANSACTION)), ("POST", "/v1/txn", "[]"), ("GET", "/v1/keys/k?read=eventual", None),
-            ("GET", "/v1/keys?limit=1&end-marker=true", None), ("GET", "/v1/keys?key=t&key=none", None),
-            ("GET", "/v1/keys?count=true", None), ("GET", "/v1/keys/" + "k" * 5000, None), ("GET", "/v1/watch?from=x", None),
-            ("DELETE", "/v1/keys/k?return-previous=true", None), ("DELETE", "/v1/keys/k", None),
-            ("DELETE", "/v1/keys?prefix=t", None))
+TRANSACTION = {
+    "if": [{"key": "n", "exists": True}, {"key": "n", "is": ">", "number": -(1 << 40)}],
+    "then": [
+        {"operation": "put", "key": "t", "value_base64": "/w==", "ttl_ms": 60_000},
+        {"operation": "get", "key": "t"},
+        {"operation": "incr", "key": "n", "by": 1 << 40},
+    ],
+}
+REQUESTS = (
+    ("PUT", "/v1/keys/k?ttl=1h", b"\xff"),
+    ("PUT", "/v1/keys/k?return-previous=true", b"v"),
+    ("GET", "/v1/keys/k", None),
+    ("PATCH", "/v1/keys/n?incr=5", None),
+    ("PATCH", "/v1/keys/k?incr=1", None),
+    ("PATCH", "/v1/keys/k?ttl=1h", None),
+    ("POST", "/v1/txn", json.dumps(TRANSACTION)),
+    ("POST", "/v1/txn", "[]"),
+    ("GET", "/v1/keys/k?read=eventual", None),
+    ("GET", "/v1/keys?limit=1&end-marker=true", None),
+    ("GET", "/v1/keys?key=t&key=none", None),
+    ("GET", "/v1/keys?count=true", None),
+    ("GET", "/v1/keys/" + "k" * 5000, None),
+    ("GET", "/v1/watch?from=x", None),
+    ("DELETE", "/v1/keys/k?return-previous=true", None),
+    ("DELETE", "/v1/keys/k", None),
+    ("DELETE", "/v1/keys?prefix=t", None),
+)
 
 
 def objects_in(value):
@@ -48,12 +64,17 @@ class OpenApi(DescribedApi):
                 self.ask_and_check(method, target, sent)
 
     def test_booleans_as_python_clients_write_them(self):
-        self.assertEqual(json.loads(self.ask("GET", "/v1/keys?prefix=none&count=True&end-marker=False")[2]), {"count": 0})
+        self.assertEqual(
+            json.loads(self.ask("GET", "/v1/keys?prefix=none&count=True&end-marker=False")[2]), {"count": 0}
+        )
 
     def test_the_node_accepts_every_enum_value(self):
         components = self.document["components"]
         for relation in components["schemas"]["Comparison"]["properties"]["is"]["enum"]:
-            transaction = {"if": [{"key": "none", "is": relation, "number": 1}], "then": [{"operation": "get", "key": "none"}]}
+            transaction = {
+                "if": [{"key": "none", "is": relation, "number": 1}],
+                "then": [{"operation": "get", "key": "none"}],
+            }
             self.assertEqual(self.ask("POST", "/v1/txn", json.dumps(transaction))[0], 200, relation)
         for action in components["parameters"]["on-unmet"]["schema"]["enum"]:
             self.assertEqual(self.ask("GET", f"/v1/keys/none?read=eventual&on-unmet={action}")[0], 404, action)

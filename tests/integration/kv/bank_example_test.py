@@ -9,8 +9,13 @@ from support import ClusterTest
 
 class BankExample(ClusterTest):
     def run_example(self):
-        return subprocess.run([BIN / "example_bank_transfer", self.cluster.endpoints()], capture_output=True, text=True,
-                              timeout=120, check=False)
+        return subprocess.run(
+            [BIN / "example_bank_transfer", self.cluster.endpoints()],
+            capture_output=True,
+            text=True,
+            timeout=120,
+            check=False,
+        )
 
     def test_transfers_keep_the_total(self):
         refused = self.run_example()
@@ -20,9 +25,12 @@ class BankExample(ClusterTest):
         self.cluster.enable_history("bank/")
         done = self.run_example()
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
-        self.assertRegex(done.stdout, r"^[1-9]\d* transfers, \d+ declined, \d+ retries after conflicts\n"
-                                      r"total during the transfers: 500\ntotal after the transfers: 500\n"
-                                      r"bank/account/0 is \d+, and was 100 at revision \d+\n$")
+        self.assertRegex(
+            done.stdout,
+            r"^[1-9]\d* transfers, \d+ declined, \d+ retries after conflicts\n"
+            r"total during the transfers: 500\ntotal after the transfers: 500\n"
+            r"bank/account/0 is \d+, and was 100 at revision \d+\n$",
+        )
 
 
 if __name__ == "__main__":

@@ -13,7 +13,9 @@ from wire import Code, delete_command, in_session, increment_command, put_comman
 
 class GuardedWrites(ClusterTest):
     def test_a_new_leader_keeps_results_and_checks_the_guard(self):
-        wait_until(lambda: (self.cluster.leader().says("feature_version") or 0) >= 9, 20, "guard keys are not in effect")
+        wait_until(
+            lambda: (self.cluster.leader().says("feature_version") or 0) >= 9, 20, "guard keys are not in effect"
+        )
         session = open_session(self.cluster)
         self.assertTrue(write(self.cluster, in_session(put_command(b"lock", b"", attach=True), session, 1)).ok)
         held, lost = (in_session(increment_command(b"count", 1), session, seq, guard_key=b"lock") for seq in (2, 3))
@@ -31,8 +33,11 @@ class ReplacedMembers(ClusterTest):
         """The client knows only member 1. Returns the process and the file with its output."""
         output = self.cluster.directory / f"{arguments[0]}.out"
         with open(output, "wb") as file:
-            process = subprocess.Popen([BIN / "quorate", "--endpoints", self.cluster.endpoints(1), *arguments],
-                                       stdin=subprocess.PIPE, stdout=file)
+            process = subprocess.Popen(
+                [BIN / "quorate", "--endpoints", self.cluster.endpoints(1), *arguments],
+                stdin=subprocess.PIPE,
+                stdout=file,
+            )
         self.addCleanup(process.wait)
         self.addCleanup(process.stdin.close)
         self.addCleanup(process.kill)
@@ -56,8 +61,11 @@ class ReplacedMembers(ClusterTest):
         _, changes = self.start_client("watch", "data/")
         holder, held = self.start_client("lock", "job", "--", "sh", "-c", "echo held; cat")
         wait_until(held.read_bytes, 20, "the lock was not acquired")
-        wait_until(lambda: self.expect(OK, "put", "data/first", "1") is not None and changes.read_bytes(), 20,
-                   "the watch has not started")
+        wait_until(
+            lambda: self.expect(OK, "put", "data/first", "1") is not None and changes.read_bytes(),
+            20,
+            "the watch has not started",
+        )
         with contextlib.closing(wire.Connection(self.cluster[3].address)) as without_notices:
             self.replace(2, 4)
             # Connection.get() would skip other frames, so this looks at the first one.

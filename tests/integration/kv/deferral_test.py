@@ -56,8 +56,11 @@ class Deferrals(ClusterTest):
 
     def test_a_connection_keeps_its_order(self):
         before = self.deferrals()
-        requests = [expensive({"put": {"key": "list", "value": "overwritten"}}), write("put", {"key": "list"}),
-                    *(append("list", number) for number in range(100))]
+        requests = [
+            expensive({"put": {"key": "list", "value": "overwritten"}}),
+            write("put", {"key": "list"}),
+            *(append("list", number) for number in range(100)),
+        ]
         self.channel.send(requests)
         self.expect_success(self.channel, requests)
         self.expect_appended("list", 100)
@@ -66,7 +69,9 @@ class Deferrals(ClusterTest):
 
     def test_the_retries_of_an_ordered_session_meet_its_deferred_attempts(self):
         session = self.call(write("open_session", {"ttl_us": 60 * SECOND}))
-        requests = [append("once", number, session={"id": session, "seq": number + 1, "ordered": True}) for number in range(60)]
+        requests = [
+            append("once", number, session={"id": session, "seq": number + 1, "ordered": True}) for number in range(60)
+        ]
         channels = self.channel, self.connect()
         for channel in channels:
             channel.send(requests)
@@ -77,8 +82,10 @@ class Deferrals(ClusterTest):
     def test_a_session_that_moves_keeps_the_order_of_its_new_connection(self):
         """The session's first write waits behind writes whose replies the old connection does not read yet."""
         session = {"id": self.call(write("open_session", {"ttl_us": 60 * SECOND})), "ordered": True}
-        old = [*[expensive({"get": "large"}, reads=4)] * 30,
-               write("append", {"key": "moved", "value": "0,"}, session={**session, "seq": 1})]
+        old = [
+            *[expensive({"get": "large"}, reads=4)] * 30,
+            write("append", {"key": "moved", "value": "0,"}, session={**session, "seq": 1}),
+        ]
         new = [append("moved", 1, session={**session, "seq": 2}), append("moved", 2)]
         before, channel = self.deferrals(), self.connect()
         self.channel.send(old)
@@ -109,8 +116,10 @@ class Deferrals(ClusterTest):
         self.call(write("put", {"key": keys[1], "lease": lease}))
         self.call(write("put", {"key": keys[2], "attach": True}, session={"id": session, "seq": 1, "ordered": True}))
         renewals = [("touch", {"key": keys[0]}), ("keep_lease", {"id": lease})]
-        return keys, [write(*renewal, session={"id": session, "seq": seq, "ordered": True})
-                      for seq, renewal in enumerate(renewals, 2)]
+        return keys, [
+            write(*renewal, session={"id": session, "seq": seq, "ordered": True})
+            for seq, renewal in enumerate(renewals, 2)
+        ]
 
     def wait_for_expiry(self, key):
         wait_until(lambda: self.quorate("get", key)[0] == NOT_FOUND, 15, f"the expiry of {key}")
@@ -144,7 +153,7 @@ class Deferrals(ClusterTest):
         counts = [self.deferrals()]
         with wire.Connection(self.leader.address, 60) as connection:
             for limit in 1, 2:
-                reply, = connection.call_many([(wire.WRITE, wire.encode((1, 60_000), (6, limit)), command)])
+                (reply,) = connection.call_many([(wire.WRITE, wire.encode((1, 60_000), (6, limit)), command)])
                 self.assertEqual((reply.have, reply.want), (8 * (len("large") + 1_000_000 + 128), limit))
                 counts.append(self.deferrals())
         self.assertLess(counts[0], counts[1])

@@ -27,8 +27,12 @@ class DurableWatchTest(ClusterTest):
         return start
 
     def changes(self, node_id, start, count):
-        out = self.expect(OK, "--json", "--node", node_id, "watch", "h/", "--from", start, "--previous", "--limit", count)
-        return [(change["key"], change.get("previous"), change.get("value")) for change in map(json.loads, out.splitlines())]
+        out = self.expect(
+            OK, "--json", "--node", node_id, "watch", "h/", "--from", start, "--previous", "--limit", count
+        )
+        return [
+            (change["key"], change.get("previous"), change.get("value")) for change in map(json.loads, out.splitlines())
+        ]
 
     def expect_three_changes(self, node_id, start, key):
         self.assertEqual(self.changes(node_id, start, 3), [(key, None, "1"), (key, "1", "2"), (key, "2", None)])
@@ -54,7 +58,9 @@ class ThreeNodes(DurableWatchTest):
     def test_a_watch_resumes_after_a_restart_of_all_nodes(self):
         start = self.write_three_changes("h/restart")
         # A follower that lags would apply the changes after its restart, and then have them in memory.
-        wait_until(lambda: all((node.says("applied") or 0) >= start + 3 for node in self.cluster), 60, self.cluster.logs)
+        wait_until(
+            lambda: all((node.says("applied") or 0) >= start + 3 for node in self.cluster), 60, self.cluster.logs
+        )
         self.restart_without_recent_changes()
         for node in self.cluster:
             self.compacted(node.id, "", start)
@@ -68,8 +74,11 @@ class ThreeNodes(DurableWatchTest):
         end = self.put("outside", "2")
         for _ in range(30):
             self.expect(OK, "put", "outside", "-", stdin=b"x" * 60_000)
-        wait_until(lambda: all((node.says("log_first_index") or 0) > end for node in self.cluster.running()), 60,
-                   "the log is not compacted")
+        wait_until(
+            lambda: all((node.says("log_first_index") or 0) > end for node in self.cluster.running()),
+            60,
+            "the log is not compacted",
+        )
         away.start()
         wait_until(lambda: (away.says("applied") or 0) > end and away.ready(), 60, "the node does not catch up")
         away.wait_logged("installed a snapshot")

@@ -50,13 +50,17 @@ class Global(ClusterTest):
         return self.leader.status()["global"]["open_notices"]
 
     def explain(self, *words):
-        code, out, err = self.quorate(*words, "--read", "strong-local", "--node", self.follower.id, "--explain", "--json")
+        code, out, err = self.quorate(
+            *words, "--read", "strong-local", "--node", self.follower.id, "--explain", "--json"
+        )
         return (out + err).decode()
 
     def test_the_settings(self):
         self.expect(0, "global", "add", "h/")
         listed = self.json("global", "list")
-        self.assertEqual((listed["prefixes"], listed["wait_ms"]), ([{"prefix": "g/"}, {"prefix": "h/"}], WAIT_US / 1000))
+        self.assertEqual(
+            (listed["prefixes"], listed["wait_ms"]), ([{"prefix": "g/"}, {"prefix": "h/"}], WAIT_US / 1000)
+        )
         self.assertEqual(self.expect(0, "global", "remove", "h/"), b"g/\n")
         self.assertIn("was not a global prefix", self.error_of(0, "global", "remove", "h/"))
         self.assertIn("10", self.error_of(USAGE, "global", "add", "h/", "--wait", "1ms"))
@@ -65,8 +69,12 @@ class Global(ClusterTest):
         connection, names = self.connect(), [b"p%02d/" % number for number in range(64)]
         replies = connection.call_many([write_request(wire.global_command(add=name)) for name in names])
         self.assertEqual([reply.code for reply in replies], [wire.Code.OK] * 63 + [wire.Code.TOO_MANY])
-        self.assertTrue(all(reply.ok for reply in connection.call_many(
-            [write_request(wire.global_command(remove=name)) for name in names])))
+        self.assertTrue(
+            all(
+                reply.ok
+                for reply in connection.call_many([write_request(wire.global_command(remove=name)) for name in names])
+            )
+        )
 
     def test_the_certificate_claims_only_the_keys(self):
         self.expect(0, "put", "g/flag", "on")
@@ -76,16 +84,25 @@ class Global(ClusterTest):
         def local_reply(*words):
             reply = self.json(*words, "--read", "strong-local", "--node", self.follower.id)
             return reply if reply.get("keys_current") else None
+
         reply = wait_until(lambda: local_reply("get", "g/flag"), PATIENCE, "no local get")
         self.assertEqual((reply["value"], reply["basis"]), ("on", "anchor"))
         self.assertGreater(reply["age_ms"], 0)
         self.expect(0, "put", "g/second", "on")
         wait_until(lambda: local_reply("get", "g/flag", "g/second"), PATIENCE, "no local multi-get")
         self.assertNotIn("keys_current", self.json("get", "g/flag", "--node", self.follower.id))
-        self.assertIn("keys_current", wait_until(
-            lambda: (got := self.json("get", "g/flag", "--sla", "strong-local@1s > eventual")).get("keys_current") and got,
-            PATIENCE, "no local step of an SLA"))
-        self.assertRegex(self.follower.http("/metrics")[1], r'quorate_reads_total\{level="strong-local",path="local"\} [1-9]')
+        self.assertIn(
+            "keys_current",
+            wait_until(
+                lambda: (got := self.json("get", "g/flag", "--sla", "strong-local@1s > eventual")).get("keys_current")
+                and got,
+                PATIENCE,
+                "no local step of an SLA",
+            ),
+        )
+        self.assertRegex(
+            self.follower.http("/metrics")[1], r'quorate_reads_total\{level="strong-local",path="local"\} [1-9]'
+        )
 
     def test_http(self):
         self.expect(0, "put", "g/http/1", "on")
@@ -97,6 +114,7 @@ class Global(ClusterTest):
             reply = connection.getresponse()
             self.assertEqual(reply.status, 200)
             return reply.headers["Quorate-Keys-Current"]
+
         for path in ("keys/g/http/1?", "keys?prefix=g/http/&"):
             wait_until(lambda: header(path) == "true", PATIENCE, f"{path} is not local")
         self.assertIsNone(header("keys?prefix=g&"))
@@ -106,25 +124,37 @@ class Global(ClusterTest):
         puts = [wire.put_command(b"g/many/%03d" % number, b"") for number in range(300)]
         expiring = SCHEMA.encode("Command", {"put": {"key": "g/ttl/1", "ttl_us": HOUR}})
         self.assertTrue(all(reply.ok for reply in connection.call_many(list(map(write_request, [*puts, expiring])))))
-        for words, reason in ((("get", "other"), "not under a global prefix"), (("get", "g/ttl/1"), "has a TTL"),
-                              (("get", "g/many/001", "g/ttl/1"), "has a TTL"), (("get", "g/many/001"), "The keys are current")):
+        for words, reason in (
+            (("get", "other"), "not under a global prefix"),
+            (("get", "g/ttl/1"), "has a TTL"),
+            (("get", "g/many/001", "g/ttl/1"), "has a TTL"),
+            (("get", "g/many/001"), "The keys are current"),
+        ):
             wait_until(lambda: reason in self.explain(*words), PATIENCE, lambda: f"{words}: {self.explain(*words)}")
         with wire.Connection(self.follower.address, PATIENCE) as reader:
+
             def scan(first, last, **fields):
                 request = {"freshness": {"max_age_us": 0, "local": True}, "first": first, "last": last, **fields}
-                reply, = reader.call_many([(wire.SCAN, SCHEMA.encode("ScanRequest", request), b"")])
+                (reply,) = reader.call_many([(wire.SCAN, SCHEMA.encode("ScanRequest", request), b"")])
                 self.assertTrue(reply.ok, reply.message)
                 return reply.certificate.keys_current, reply.certificate.basis
+
             wait_until(lambda: scan("g/many/", "g/many0", limit=10) == (True, "anchor"), PATIENCE, "no local scan")
-            for refused in (scan("g/many/", "g/many0"), scan("g/ttl/", "g/ttl0"), scan("g/many/299", "h"),
-                            scan("g/many/", "g/many0", count_only=True)):
+            for refused in (
+                scan("g/many/", "g/many0"),
+                scan("g/ttl/", "g/ttl0"),
+                scan("g/many/299", "h"),
+                scan("g/many/", "g/many0", count_only=True),
+            ):
                 self.assertEqual(refused, (False, "read_index"))
 
     def test_other_writes_pass_and_an_ordered_session_keeps_its_order(self):
         connection = self.connect()
         session = connection.write(wire.open_session_command(HOUR), DEADLINE_MS).mod_index
-        ordered = [wire.in_session(wire.increment_command(key), session, seq, ordered=True)
-                   for seq, key in enumerate((b"g/order", b"order", b"g/order", b"order"), 1)]
+        ordered = [
+            wire.in_session(wire.increment_command(key), session, seq, ordered=True)
+            for seq, key in enumerate((b"g/order", b"order", b"g/order", b"order"), 1)
+        ]
         replies = connection.call_many(list(map(write_request, [*ordered, wire.put_command(b"unrelated", b"")])))
         self.assertEqual([reply.code for reply in replies], [wire.Code.OK] * 5)
         *indexes, unrelated = [reply.mod_index for reply in replies]
@@ -140,12 +170,22 @@ class Global(ClusterTest):
             replies = connection.call_many([write_request(SCHEMA.encode("Command", one)) for one in commands])
             self.assertEqual({reply.code for reply in replies}, {wire.Code.OK})
             return [reply.mod_index for reply in replies]
+
         lease = 77
-        session, *_ = write({"opening": {"ttl_us": HOUR, "token": os.urandom(16)},
-                             "transaction": {"then": [{"put": {"key": "lock", "attach": True}}]}},
-                            {"grant_lease": {"id": lease, "ttl_us": HOUR}}, {"put": {"key": "leased", "lease": lease}})
-        slow, *others = write({"put": {"key": "g/slow"}}, {"close_session": {"id": session}}, {"revoke_lease": {"id": lease}},
-                              {"put": {"key": "unrelated"}})
+        session, *_ = write(
+            {
+                "opening": {"ttl_us": HOUR, "token": os.urandom(16)},
+                "transaction": {"then": [{"put": {"key": "lock", "attach": True}}]},
+            },
+            {"grant_lease": {"id": lease, "ttl_us": HOUR}},
+            {"put": {"key": "leased", "lease": lease}},
+        )
+        slow, *others = write(
+            {"put": {"key": "g/slow"}},
+            {"close_session": {"id": session}},
+            {"revoke_lease": {"id": lease}},
+            {"put": {"key": "unrelated"}},
+        )
         self.assertLess(max(others), slow)
 
     def test_writes_directly_behind_the_first_prefix_succeed(self):
@@ -160,8 +200,14 @@ class Global(ClusterTest):
 
         def put_if(condition, key):
             return {"transaction": {"compare": [{"key": condition, "value": "set"}], "then": [put(key)]}}
-        commands = (put("mutex"), put_if("mutex", "g/first"), {"delete": {"key": "mutex"}},
-                    put_if("g/first", "second"), put_if("second", "third"))
+
+        commands = (
+            put("mutex"),
+            put_if("mutex", "g/first"),
+            {"delete": {"key": "mutex"}},
+            put_if("g/first", "second"),
+            put_if("second", "third"),
+        )
         self.connect().call_many([write_request(SCHEMA.encode("Command", command)) for command in commands])
         self.assertEqual(self.expect(0, "get", "third").strip(), b"set")
 

@@ -154,7 +154,9 @@ class Client(wire.Connection):
         versions, more = [], True
         while more:
             page = decode(self.history(key, after=versions[-1][0] if versions else 0, max_versions=max_versions).body)
-            versions += [(first(one, 2), None if first(one, 3) else first(one, 4, b"")) for one in map(decode, page.get(2, []))]
+            versions += [
+                (first(one, 2), None if first(one, 3) else first(one, 4, b"")) for one in map(decode, page.get(2, []))
+            ]
             more = first(page, 3)
         return versions
 

@@ -39,7 +39,7 @@ class LargeCommands(ClusterTest):
         keys = [b"h/%s/%06d" % (prefix, number) for number in range(count)]
         step = min(2000, 4 * MIB // len(value))
         for start in range(0, count, step):
-            replies = write_all(self.client, (put(key, value, lease) for key in keys[start:start + step]))
+            replies = write_all(self.client, (put(key, value, lease) for key in keys[start : start + step]))
             self.assertEqual({reply.message for reply in replies if not reply.ok}, set())
         return keys
 
@@ -75,7 +75,9 @@ class LargeCommands(ClusterTest):
         rejected, sessions = [], 0
         while not rejected:
             session = self.client.commit(wire.open_session_command(600_000_000))
-            replies = write_all(self.client, (wire.in_session(put(b"k", b""), session, seq, 1) for seq in range(1, 1001)))
+            replies = write_all(
+                self.client, (wire.in_session(put(b"k", b""), session, seq, 1) for seq in range(1, 1001))
+            )
             rejected = [reply for reply in replies if not reply.ok]
             sessions += 1
             self.assertLess(sessions, 200, "their responses exceed 1/32 of the budget")
@@ -90,7 +92,9 @@ class LargeCommands(ClusterTest):
             self.assertGreater(use[purpose], 0, purpose)
 
     def memory_use(self):
-        lines = re.findall(r'^quorate_memory_bytes\{.*purpose="(\w+)".*\} (\S+)', self.cluster.leader().http("/metrics")[1], re.M)
+        lines = re.findall(
+            r'^quorate_memory_bytes\{.*purpose="(\w+)".*\} (\S+)', self.cluster.leader().http("/metrics")[1], re.M
+        )
         return {purpose: float(size) for purpose, size in lines}
 
 

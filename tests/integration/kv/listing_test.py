@@ -15,7 +15,7 @@ KEYS = [bytes(key) for size in range(1, 5) for key in itertools.product(b"/0:\xf
 
 
 def one_level(prefix, separator):
-    parts = (key[len(prefix):].partition(separator) for key in KEYS if key.startswith(prefix))
+    parts = (key[len(prefix) :].partition(separator) for key in KEYS if key.startswith(prefix))
     return sorted({(prefix + head + found, bool(found)) for head, found, _ in parts})
 
 
@@ -39,7 +39,9 @@ class Listings(ClusterTest):
     @classmethod
     def put(cls, keys):
         with wire.Connection(cls.cluster[1].address, 60) as connection:
-            replies = connection.call_many([(wire.WRITE, wire.encode((1, 30_000)), wire.put_command(key, b"v")) for key in keys])
+            replies = connection.call_many(
+                [(wire.WRITE, wire.encode((1, 30_000)), wire.put_command(key, b"v")) for key in keys]
+            )
         assert all(reply.ok for reply in replies)
         return max(reply.mod_index for reply in replies)
 
@@ -50,16 +52,18 @@ class Listings(ClusterTest):
             return [json.loads(line) for line in reply]
 
     def test_http_lists_counts_and_continues(self):
-        for prefix, separator, read in itertools.product((b"", b"/", b"0:", b"\xff"), (b"/", b"::", b"\xff"),
-                                                         ("strong", f"as-of:{self.index}")):
+        for prefix, separator, read in itertools.product(
+            (b"", b"/", b"0:", b"\xff"), (b"/", b"::", b"\xff"), ("strong", f"as-of:{self.index}")
+        ):
             query, expected = {"prefix": prefix, "separator": separator, "read": read}, one_level(prefix, separator)
             with self.subTest(**query):
                 self.assertEqual(entries(self.get(query)), expected)
                 self.assertEqual(self.get({**query, "count": ""}), [{"count": len(expected)}])
                 found, end = [], {"more": True, "next": ""}
                 while end["more"]:
-                    *lines, end = self.get({**query, "from": bytes_of(end, "next"), "limit": 7, "end-marker": "",
-                                            "keys-only": ""})
+                    *lines, end = self.get(
+                        {**query, "from": bytes_of(end, "next"), "limit": 7, "end-marker": "", "keys-only": ""}
+                    )
                     found += entries(lines)
                 self.assertEqual(found, expected)
 
@@ -78,7 +82,9 @@ class Listings(ClusterTest):
 
         self.addCleanup(self.expect, OK, "del", "--prefix", "d/", "--yes")
         before = self.put([b"d/key", b"d/old/z"])
-        self.put([b"d/old/%d" % number for number in range(2500)])  # more absent keys than a page of a past state visits
+        self.put(
+            [b"d/old/%d" % number for number in range(2500)]
+        )  # more absent keys than a page of a past state visits
         self.expect(OK, "del", "--prefix", "d/old/", "--yes")
         self.expect(OK, "put", "d/brief/1", "v", "--ttl", "1s")
         self.put([b"d/new/1"])

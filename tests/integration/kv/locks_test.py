@@ -21,7 +21,9 @@ def expect_turns(test, waiters):
 class Locks(ClusterTest):
     def test_the_order_survives_departures_and_a_new_leader(self):
         holder = Process(self, "lock", "order", *HOLD).prints("held")
-        waiters = [Process(self, "lock", "order", "--ttl", ttl, *HOLD).waits() for ttl in ("1s", "20s", "1h", "20s", "20s")]
+        waiters = [
+            Process(self, "lock", "order", "--ttl", ttl, *HOLD).waits() for ttl in ("1s", "20s", "1h", "20s", "20s")
+        ]
         self.assertIn(f"pid {holder.process.pid}", waiters[-1].text(1))
         self.assertEqual(waiters.pop(2).end(signal.SIGTERM), INTERRUPTED)
         waiters.pop(0).end(signal.SIGKILL)
@@ -54,21 +56,26 @@ class Locks(ClusterTest):
     def test_candidates_lead_in_turn(self):
         listener = Process(self, "elect", "e", "--listen", "--limit", "2", "--json").prints('"found":false')
         first = Process(self, "elect", "e", "a").prints("\ta\n")
-        second = Process(self, "elect", "e", "b", "--", "sh", "-c", 'echo "$QUORATE_FENCING_TOKEN"; exit 9').prints("led by a", 1)
+        second = Process(self, "elect", "e", "b", "--", "sh", "-c", 'echo "$QUORATE_FENCING_TOKEN"; exit 9').prints(
+            "led by a", 1
+        )
         self.assertEqual(self.expect(OK, "elect", "e", "-l", "--limit", "1").decode(), first.text(0))
         self.expect(COMPARE_FAILED, "elect", "e", "c", "--wait", "0s")
         self.assertEqual((first.end(signal.SIGTERM), second.end(), listener.end()), (OK, 9, OK))
         leaders = [line for line in map(json.loads, listener.text(0).splitlines()) if line["found"]]
-        self.assertEqual([(line["value"], line["fencing_token"]) for line in leaders],
-                         [("a", int(first.text(0).split()[0])), ("b", int(second.text(0)))])
+        self.assertEqual(
+            [(line["value"], line["fencing_token"]) for line in leaders],
+            [("a", int(first.text(0).split()[0])), ("b", int(second.text(0)))],
+        )
 
     def test_elect_rejects_arguments_that_do_not_fit(self):
         for arguments in ((), ("a", "--listen"), ("a", "--limit", "1"), ("a" * 70_000,)):
             self.error_of(USAGE, "elect", "e", *arguments)
 
     def test_the_election_example(self):
-        done = subprocess.run([BIN / "example_election", self.cluster.endpoints()], capture_output=True, text=True, timeout=60,
-                              check=True)
+        done = subprocess.run(
+            [BIN / "example_election", self.cluster.endpoints()], capture_output=True, text=True, timeout=60, check=True
+        )
         self.assertEqual(done.stdout, "leader: alpha:8080\nleader: beta:9090\nwrite of the former leader: rejected\n")
 
 

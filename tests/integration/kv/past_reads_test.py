@@ -44,7 +44,14 @@ class OneNode(NodesTest):
 
     def test_every_read_sees_the_state_at_its_index(self):
         client, state, states = self.client, {}, {}
-        for key, value in ((b"h/a", b"1"), (b"h/b", b"2"), (b"h/a", b"3"), (b"h/b", None), (b"h/c", b"4"), (b"h/b", b"5")):
+        for key, value in (
+            (b"h/a", b"1"),
+            (b"h/b", b"2"),
+            (b"h/a", b"3"),
+            (b"h/b", None),
+            (b"h/c", b"4"),
+            (b"h/b", b"5"),
+        ):
             index = client.commit(delete_command(key) if value is None else h.put(key, value))
             _, created, version, _ = state.pop(key, (b"", index, 0, 0))
             if value is not None:
@@ -69,8 +76,14 @@ class OneNode(NodesTest):
         self.assertEqual(client.scan(b"", b""), state)
         self.assertEqual([value for _, value in client.versions(b"h/b", max_versions=1)], [b"2", None, b"5"])
         client.commit(h.put(b"plain", b"v"))
-        self.assertEqual([client.read(b"plain").record, client.read_keys([b"plain"]).records[b"plain"],
-                          client.scan(b"", b"")[b"plain"]], [(b"v", 0, 0, 0)] * 3)
+        self.assertEqual(
+            [
+                client.read(b"plain").record,
+                client.read_keys([b"plain"]).records[b"plain"],
+                client.scan(b"", b"")[b"plain"],
+            ],
+            [(b"v", 0, 0, 0)] * 3,
+        )
         self.assertGreater(total(self.nodes[1], "quorate_reads_total", level="as-of"), 0)
         self.assertEqual(total(self.nodes[1], "quorate_history_changes"), 6)
 
@@ -78,11 +91,20 @@ class OneNode(NodesTest):
         client = self.client
         old, _, new = (client.commit(h.put(key, b"v")) for key in (b"h/a", b"h/b", b"h/c"))
         level = h.as_of(old)
-        for reply in (client.read(b"x", level), client.read_keys([b"h/a", b"x"], level), next(client.pages(b"h/", b"", level)),
-                      client.history(b"x"), client.attempt(h.transaction(h.read_operation(b"x", index=old)))):
+        for reply in (
+            client.read(b"x", level),
+            client.read_keys([b"h/a", b"x"], level),
+            next(client.pages(b"h/", b"", level)),
+            client.history(b"x"),
+            client.attempt(h.transaction(h.read_operation(b"x", index=old))),
+        ):
             self.expect(reply, Code.INVALID, "outside the prefix")
-        for reply in (client.read(b"h/a", h.as_of(0)), client.read(b"h/a", h.STRONG + level), client.history(level=level),
-                      client.leases(level=level)):
+        for reply in (
+            client.read(b"h/a", h.as_of(0)),
+            client.read(b"h/a", h.STRONG + level),
+            client.history(level=level),
+            client.leases(level=level),
+        ):
             self.expect(reply, Code.INVALID)
         self.expect(client.read(b"h/a", h.as_of(new + 10**6)), Code.FUTURE_TOKEN)
         self.expect(client.read(b"h/a", h.as_of(Token(incarnation=1, index=old))), Code.DIVERGED, "as-of token")
@@ -95,7 +117,11 @@ class OneNode(NodesTest):
         next(open_scan)
         client.commit(h.compact(new))
         self.assertEqual([key for page in open_scan for key in page.records], [b"h/b"])
-        for reply in (client.read(b"h/a", level), client.read_keys([b"h/a"], level), next(client.pages(b"h/", b"h0", level))):
+        for reply in (
+            client.read(b"h/a", level),
+            client.read_keys([b"h/a"], level),
+            next(client.pages(b"h/", b"h0", level)),
+        ):
             self.assertEqual((reply.code, reply.have_and_want), (Code.COMPACTED, (new, old)))
         self.expect(client.attempt(h.compact(old)), Code.COMPACTED)
         self.assertEqual(total(self.nodes[1], "quorate_rejections_total", cause="compacted"), 3)
@@ -121,6 +147,7 @@ class OneNode(NodesTest):
             self.assertTrue({key: record[0] for key, record in client.scan(b"h/", b"h0", level).items()} == values)
             self.assertEqual(list(client.read_keys([b"h/c", b"h/b"], level).records), [b"h/c", b"h/b"])
             self.expect(client.read_keys([b"h/a", b"h/b"], level), Code.TOO_LARGE)
+
         check(h.STRONG)
         self.expect(client.attempt(h.transaction(h.read_operation(b"h/", b"h0"))), Code.TOO_LARGE, str(1920 << 10))
         client.commit(h.transaction(h.put_operation(b"h/b", keep_value=True)))
@@ -192,10 +219,18 @@ class OneNode(NodesTest):
         self.assertEqual(client.read(b"h/a", h.as_of(index)).have_and_want, (floor, index))
         self.assertEqual(client.read(b"h/a", h.as_of(floor)).record, (b"2", created, 2, 7))
 
-        wait_until(lambda: client.attempt(h.transaction(h.put_operation(b"k"))).code == Code.DISK_FULL, 20, restored.logs)
+        wait_until(
+            lambda: client.attempt(h.transaction(h.put_operation(b"k"))).code == Code.DISK_FULL, 20, restored.logs
+        )
         self.expect(client.attempt(h.grant()), Code.DISK_FULL, "quorate history compact")
-        for command in (h.keep(7), h.revoke(7), h.transaction(h.delete_operation(b"h/", b"h0")), h.compact(),
-                        h.history_on(b"h/", retention_us=10**6), h.history_off()):
+        for command in (
+            h.keep(7),
+            h.revoke(7),
+            h.transaction(h.delete_operation(b"h/", b"h0")),
+            h.compact(),
+            h.history_on(b"h/", retention_us=10**6),
+            h.history_off(),
+        ):
             client.commit(command)
         wait_until(lambda: total(restored[1], "quorate_history_changes") == 0, 20, restored.logs)
         self.assertEqual(total(restored[1], "quorate_history_removal_backlog_entries"), 0)
@@ -215,17 +250,30 @@ class Permissions(NodesTest):
         context.load_cert_chain(certs / "client.crt", certs / "client.key")
         user = self.connect(cluster[1], context)
         self.assertEqual(user.read(b"h/theirs/a", level).body, b"secret")
-        self.assertEqual(cluster.quorate("role", "set", "clients", "--grant", "read,write:h/mine/", env=cluster.operator)[0], 0)
+        self.assertEqual(
+            cluster.quorate("role", "set", "clients", "--grant", "read,write:h/mine/", env=cluster.operator)[0], 0
+        )
 
-        for reply in (user.read(b"h/theirs/a", level), user.read_keys([b"h/mine/a", b"h/theirs/a"], level),
-                      next(user.pages(b"h/", b"h0", level)), user.history(b"h/theirs/a")):
+        for reply in (
+            user.read(b"h/theirs/a", level),
+            user.read_keys([b"h/mine/a", b"h/theirs/a"], level),
+            next(user.pages(b"h/", b"h0", level)),
+            user.history(b"h/theirs/a"),
+        ):
             self.expect(reply, Code.DENIED)
         shown = user.leases(1)  # A reader sees the TTL, but neither owner nor keys.
         self.expect(shown, Code.OK)
         self.assertEqual([word in shown.body for word in (b"operator", b"theirs")], [False, False])
-        for command in (h.history_on(b"h/"), h.history_off(), h.compact(), h.keep(1), h.revoke(1),
-                        h.put(b"h/mine/b", b"", lease=1), h.transaction(h.read_operation(b"h/", b"h0")),
-                        h.transaction(h.put_operation(b"h/mine/b"), h.delete_operation(b"h/t", b"h/u"))):
+        for command in (
+            h.history_on(b"h/"),
+            h.history_off(),
+            h.compact(),
+            h.keep(1),
+            h.revoke(1),
+            h.put(b"h/mine/b", b"", lease=1),
+            h.transaction(h.read_operation(b"h/", b"h0")),
+            h.transaction(h.put_operation(b"h/mine/b"), h.delete_operation(b"h/t", b"h/u")),
+        ):
             self.expect(user.attempt(command), Code.DENIED)
         self.assertEqual(list(user.scan(b"h/mine/", b"h/mine0", level)), [b"h/mine/a"])
         self.assertEqual(len(user.versions(b"h/mine/a")), 1)
@@ -249,8 +297,12 @@ class Permissions(NodesTest):
         admin.commit(h.transaction(*(h.put_operation(b"deleted/%d" % n) for n in range(4000))))
         admin.commit(h.transaction(h.delete_operation(b"deleted/", b"deleted0")))
         # The first two return nothing. All requests together are too small to reach the quota.
-        for read in (lambda: next(user.pages(b"deleted/", b"deleted0")), lambda: next(user.pages(b"h/", b"h0", level)),
-                     lambda: user.read_keys([b"h/later"]), lambda: user.history(b"h/later")):
+        for read in (
+            lambda: next(user.pages(b"deleted/", b"deleted0")),
+            lambda: next(user.pages(b"h/", b"h0", level)),
+            lambda: user.read_keys([b"h/later"]),
+            lambda: user.history(b"h/later"),
+        ):
             wait_until(lambda: user.read(b"other").code == Code.OK, 20, "the quota does not recover")
             self.assertIn(Code.OVERLOADED, [read().code for _ in range(10)])
 
@@ -278,6 +330,7 @@ class ThreeNodes(NodesTest):
             self.assertEqual([client.read(b"h/a", h.as_of(index)).body for index in (old, new)], [b"old", b"new"])
             self.assertEqual(client.scan(b"h/", b"h0", h.as_of(old))[b"h/a"][0], b"old")
             self.expect(client.read(b"h/a", h.as_of(last + 1, refuse=True)), Code.NOT_CAUGHT_UP)
+
         check(reader)
         follower.terminate()
         follower.start()

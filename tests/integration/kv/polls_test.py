@@ -16,6 +16,7 @@ class DistantLeader(unittest.TestCase):
             cluster.network.slow(leader.id, far.id, ms=100)
             cluster.network.slow(far.id, leader.id, ms=100)
             with Connection(leader.address) as writer, Connection(far.address) as reader:
+
                 def polled():
                     reply = reader.get(b"key", STRONG)
                     return reply.ok and not reply.certificate.via_leader

@@ -39,7 +39,9 @@ class ForcedRecovery(ClusterTest):
         before = self.json("get", "h/key")
         node = self.cluster[1]
         node.kill()
-        dry_run = subprocess.run(node.command("--recover-alone", "?"), capture_output=True, text=True, timeout=30, check=False)
+        dry_run = subprocess.run(
+            node.command("--recover-alone", "?"), capture_output=True, text=True, timeout=30, check=False
+        )
         node.flags += ["--recover-alone", dry_run.stderr.split()[-1]]
         node.start(excused=True)
         self.cluster.wait_ready()

@@ -22,7 +22,7 @@ def write_all(connection, commands):
     """Returns the index of each command."""
     replies = []
     for start in range(0, len(commands), 500):
-        replies += connection.call_many([(wire.WRITE, HEADER, command) for command in commands[start:start + 500]])
+        replies += connection.call_many([(wire.WRITE, HEADER, command) for command in commands[start : start + 500]])
     assert all(reply.ok for reply in replies), next(reply for reply in replies if not reply.ok)
     return [reply.mod_index for reply in replies]
 
@@ -43,8 +43,11 @@ class Listing(ClusterTest):
         return self.enterContext(wire.Connection(self.cluster.leader().address, timeout=30))
 
     def lead(self, node):
-        wait_until(lambda: self.quorate("leader", "move", node.id)[0] == OK and self.cluster.leader_id() == node.id, 30,
-                   "the leader did not change")
+        wait_until(
+            lambda: self.quorate("leader", "move", node.id)[0] == OK and self.cluster.leader_id() == node.id,
+            30,
+            "the leader did not change",
+        )
 
     def test_a_listed_holder_can_be_revoked(self):
         for name in ("list", "n" * 4096):
@@ -64,8 +67,15 @@ class Listing(ClusterTest):
     def test_keys_that_are_no_locks_and_bad_input(self):
         connection = self.connect()
         (session,) = write_all(connection, [OPEN])
-        write_all(connection, [attach(session, b"plain"), wire.put_command(b"plain", b"\x1b[2J"),
-                               wire.put_command(b"plain\0lock/waiter/%016x" % 1, b""), attach(session, b"\x1b\n\xff", 2)])
+        write_all(
+            connection,
+            [
+                attach(session, b"plain"),
+                wire.put_command(b"plain", b"\x1b[2J"),
+                wire.put_command(b"plain\0lock/waiter/%016x" % 1, b""),
+                attach(session, b"\x1b\n\xff", 2),
+            ],
+        )
         self.assertEqual([row["id"] for row in self.listed("--lock", "plain")], [None])
         self.assertEqual(self.listed()[0]["locks"], [{"name_base64": "Gwr/", "state": "holding"}])
         self.assertIn(rb"holds \x1b\n\xff", self.expect(OK, "session", "list"))
@@ -82,7 +92,9 @@ class Listing(ClusterTest):
         (row,) = self.listed()
         self.assertEqual((row["address"], row["age_at_least"]), ("%s:%d" % connection.socket.getsockname(), False))
         second = self.cluster[first.id % 3 + 1]
-        wait_until(lambda: self.listed("--node", second.id)[0]["age_seconds"], 30, "the session does not age", interval=0.2)
+        wait_until(
+            lambda: self.listed("--node", second.id)[0]["age_seconds"], 30, "the session does not age", interval=0.2
+        )
         self.lead(second)
         (row,) = self.listed()
         self.assertIsNone(row["address"])
@@ -94,7 +106,9 @@ class Listing(ClusterTest):
         self.lead(first)
         connection = self.connect()
         write_all(connection, [wire.keep_session_command(session)])
-        self.assertRegex(self.expect(OK, "session", "list").decode(), f":{connection.socket.getsockname()[1]} +at least ")
+        self.assertRegex(
+            self.expect(OK, "session", "list").decode(), f":{connection.socket.getsockname()[1]} +at least "
+        )
 
     def test_the_most_sessions_and_many_keys(self):
         connection = self.connect()
@@ -105,7 +119,9 @@ class Listing(ClusterTest):
         write_all(connection, [attach(session, b"busy\0lock/waiter/%016x" % session) for session in waiters])
         listed = self.listed()
         self.assertEqual([row["id"] for row in listed], sessions)
-        self.assertEqual([(len(row["locks"]), row["more_locks"]) for row in listed[:3]], [(16, True), (1, True), (1, False)])
+        self.assertEqual(
+            [(len(row["locks"]), row["more_locks"]) for row in listed[:3]], [(16, True), (1, True), (1, False)]
+        )
         self.assertEqual([row["id"] for row in self.listed("--lock", "busy")], waiters)
         page = json.loads(connection.call_many([(wire.OBSERVE, HEADER, b"sessions/%d" % sessions[2000])])[0].value)
         self.assertLessEqual(len(page["sessions"]), 1000)

@@ -24,7 +24,9 @@ def close_by_token(token):
 
 class OpeningWrites(ClusterTest):
     def setUp(self):
-        wait_until(lambda: (self.cluster.leader().says("feature_version") or 0) >= 10, 20, "opening writes are not in effect")
+        wait_until(
+            lambda: (self.cluster.leader().says("feature_version") or 0) >= 10, 20, "opening writes are not in effect"
+        )
 
     def test_a_retry_at_a_new_leader_gets_the_same_session(self):
         token = os.urandom(16)
@@ -46,9 +48,14 @@ class OpeningWrites(ClusterTest):
 
     def test_invalid_commands_are_rejected(self):
         token = os.urandom(16)
-        for command in (acquire(b"k", b"short"), acquire(b"k", token, 1), in_session(acquire(b"k", token), 1, 1),
-                        opening(put_command(b"k", b""), token), opening(open_session_command(TTL), token),
-                        close_by_token(b"short")):
+        for command in (
+            acquire(b"k", b"short"),
+            acquire(b"k", token, 1),
+            in_session(acquire(b"k", token), 1, 1),
+            opening(put_command(b"k", b""), token),
+            opening(open_session_command(TTL), token),
+            close_by_token(b"short"),
+        ):
             self.assertEqual(write(self.cluster, command).code, Code.INVALID)
 
 

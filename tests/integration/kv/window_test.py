@@ -28,7 +28,12 @@ OPEN_CALLS = {"http": "http_requests_in_flight|http_streams", "etcd": "etcd_stre
 
 class Coverage(unittest.TestCase):
     def test_every_operation_has_a_case_or_is_administrative(self):
-        table = (ROOT / "src/server/protocol/operations.cc").read_text().partition("kOperations[] = {")[2].partition("\n};")[0]
+        table = (
+            (ROOT / "src/server/protocol/operations.cc")
+            .read_text()
+            .partition("kOperations[] = {")[2]
+            .partition("\n};")[0]
+        )
         names = re.findall(r'Row\(\s*"(\w+)"', table)
         self.assertEqual(len(names), table.count("Row("))
         self.assertCountEqual(names, [*{case.operation for case in CASES if case.port == "native"}, *ADMINISTRATIVE])
@@ -95,8 +100,10 @@ class WithoutAccessControl(unittest.TestCase):
         if case.needs == SESSION:
             channel, opening = self.traffic.native(), write("open_session", {"ttl_us": HOUR})
             targets = [target._replace(id=channel.call(opening, "WriteResult")[0].mod_index) for target in targets]
-            self.store(write("put", {"key": target.key, "value": b"1", "attach": True}, session={"id": target.id, "seq": 1})
-                       for target in targets)
+            self.store(
+                write("put", {"key": target.key, "value": b"1", "attach": True}, session={"id": target.id, "seq": 1})
+                for target in targets
+            )
             return targets
         self.store(write("grant_lease", {"id": target.id, "ttl_us": HOUR}) for target in targets)
         self.store([range_write({"put": {"key": target.key, "value": b"1", "lease": target.id}} for target in targets)])
@@ -123,10 +130,12 @@ class WithoutAccessControl(unittest.TestCase):
 
     def check(self, case, channels):
         requests = [case.request(target) for target in self.targets[case]]
-        shares = [(channel, requests[number::len(channels)]) for number, channel in enumerate(channels)]
+        shares = [(channel, requests[number :: len(channels)]) for number, channel in enumerate(channels)]
         with self.leader.poller(PATIENCE) as poller, self.followers_paused():
+
             def count():
                 return poller.status()["last_index"] if case in WRITES else open_calls(poller, case.port)
+
             before = count() if case in WRITES else 0
             for channel, share in shares:
                 channel.send(share)
@@ -154,7 +163,9 @@ class WithoutAccessControl(unittest.TestCase):
     def expect_success(self, port, shares, message=None):
         codes = collections.Counter()
         for channel, requests in shares:
-            with contextlib.suppress(ConnectionAbortedError):  # An event stream has begun, so watches are the last case.
+            with contextlib.suppress(
+                ConnectionAbortedError
+            ):  # An event stream has begun, so watches are the last case.
                 channel.receive(requests, lambda _, code: codes.update([code]))
         self.assertEqual({code: count for code, count in codes.items() if code not in SUCCESS[port]}, {}, message)
 

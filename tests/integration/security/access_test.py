@@ -27,8 +27,12 @@ class Access(ClusterTest):
         cls.cluster.__enter__()
         cls.cluster.wait_ready()
         wait_until(lambda: cls.of(MANAGER, "role", "set", "operators", "--administers")[0] == OK, 10, cls.cluster.logs)
-        for command in (("role", "set", "shop", *GRANTS), ("user", "set", MANAGER, "--roles", "operators"),
-                        ("user", "set", SHOP, "--roles", "shop"), ("access", "on")):
+        for command in (
+            ("role", "set", "shop", *GRANTS),
+            ("user", "set", MANAGER, "--roles", "operators"),
+            ("user", "set", SHOP, "--roles", "shop"),
+            ("access", "on"),
+        ):
             code, _, error = cls.of(MANAGER, *command)
             assert code == OK, error
 
@@ -59,7 +63,9 @@ class Access(ClusterTest):
     def test_a_listing_needs_the_permission_for_its_whole_range(self):
         for key in ("shop/tree/a/1", "shop/tree/b/1"):
             self.done(SHOP, "put", key, "1")
-        self.assertEqual(self.done(SHOP, "scan", "shop/tree/", "--separator", "/", "--page", 1), "shop/tree/a/\nshop/tree/b/\n")
+        self.assertEqual(
+            self.done(SHOP, "scan", "shop/tree/", "--separator", "/", "--page", 1), "shop/tree/a/\nshop/tree/b/\n"
+        )
         self.denied(STRANGER, "scan", "shop/tree/", "--separator", "/")
         for arguments in ((), ("shop",), ("--count",)):
             self.denied(SHOP, "scan", "--separator", "/", *arguments)
@@ -69,10 +75,21 @@ class Access(ClusterTest):
         self.done(SHOP, "put", "shop/a", "1")
         self.assertEqual(self.done(SHOP, "get", "shop/a"), "1")
         self.assertEqual(self.done(SHOP, "scan", "--prefix", "shop/a"), "shop/a\t1\n")
-        for command in (("get", "other"), ("get", "shop/a", "other"), ("scan",), ("scan", "--prefix", "sho"),
-                        ("put", "prices/a", "1"), ("del", "other"), ("incr", "other"), ("watch", "prices/"),
-                        ("backup", self.cluster.directory / "none"), ("leader", "move"), ("freeze", "on"),
-                        ("access", "off"), ("user", "set", SHOP, "--roles", "operators")):
+        for command in (
+            ("get", "other"),
+            ("get", "shop/a", "other"),
+            ("scan",),
+            ("scan", "--prefix", "sho"),
+            ("put", "prices/a", "1"),
+            ("del", "other"),
+            ("incr", "other"),
+            ("watch", "prices/"),
+            ("backup", self.cluster.directory / "none"),
+            ("leader", "move"),
+            ("freeze", "on"),
+            ("access", "off"),
+            ("user", "set", SHOP, "--roles", "operators"),
+        ):
             with self.subTest(command):
                 self.denied(SHOP, *command)
         self.denied(STRANGER, "get", "shop/a")
@@ -99,7 +116,7 @@ class Access(ClusterTest):
             self.done(MANAGER, "role", "set", "shop", *GRANTS)
         self.assertEqual(self.done(SHOP, "get", "shop/b"), "1")
         for node in self.cluster:
-            wait_until(lambda node=node: f"by={MANAGER} change=\"sets role shop\"" in node.log_text(), 5, node.log_tail)
+            wait_until(lambda node=node: f'by={MANAGER} change="sets role shop"' in node.log_text(), 5, node.log_tail)
 
     def test_secrets(self):
         secret = self.new_secret("sensor", "shop")
@@ -112,7 +129,9 @@ class Access(ClusterTest):
         self.denied(STRANGER, "--user", "sensor", "get", "shop/c", QUORATE_SECRET=secret)
         for node in self.cluster:
             self.assertNotIn(secret, node.log_text())
-        found = subprocess.run(["grep", "-rl", secret, self.cluster.directory], capture_output=True, text=True, check=False)
+        found = subprocess.run(
+            ["grep", "-rl", secret, self.cluster.directory], capture_output=True, text=True, check=False
+        )
         self.assertEqual(found.stdout, "", "on some disk")
 
     def test_a_secret_is_shown_nowhere(self):
@@ -123,8 +142,11 @@ class Access(ClusterTest):
             self.assertIn("admin", self.done(STRANGER, "--user", "admin", "--secret-file", file, "whoami"))
             self.of(STRANGER, "--user", "admin", "doctor", "--bundle", bundle, QUORATE_SECRET=secret)
             self.assertEqual(bundle.stat().st_mode & stat.S_IRWXO, 0)
-            shown = [bundle.read_text("utf-8"), self.done(STRANGER, "--user", "admin", "--print-config", QUORATE_SECRET=secret),
-                     self.http(MANAGER, "/metrics")[1]]
+            shown = [
+                bundle.read_text("utf-8"),
+                self.done(STRANGER, "--user", "admin", "--print-config", QUORATE_SECRET=secret),
+                self.http(MANAGER, "/metrics")[1],
+            ]
         for text in shown:
             self.assertNotIn(secret, text)
 
@@ -132,11 +154,33 @@ class Access(ClusterTest):
         secret = self.new_secret("tester", "operators")
         self.done(MANAGER, "del", "--from", "", "--yes")
         with tempfile.TemporaryDirectory() as out:
-            command = [ROOT / "jepsen" / "run", "test", "-w", "register", "--time", "1s", "--clients", "2", "--out", out,
-                       "--timeout", "5s",
-                       "--endpoints", self.cluster.endpoints(1), "--user", "tester", *tls_flags(self.certs, STRANGER)]
-            done = subprocess.run(command, env={**os.environ, "QUORATE_SECRET": secret}, capture_output=True, text=True,
-                                  timeout=60, check=False)
+            command = [
+                ROOT / "jepsen" / "run",
+                "test",
+                "-w",
+                "register",
+                "--time",
+                "1s",
+                "--clients",
+                "2",
+                "--out",
+                out,
+                "--timeout",
+                "5s",
+                "--endpoints",
+                self.cluster.endpoints(1),
+                "--user",
+                "tester",
+                *tls_flags(self.certs, STRANGER),
+            ]
+            done = subprocess.run(
+                command,
+                env={**os.environ, "QUORATE_SECRET": secret},
+                capture_output=True,
+                text=True,
+                timeout=60,
+                check=False,
+            )
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def test_guessing_ends(self):
@@ -146,14 +190,29 @@ class Access(ClusterTest):
 
         def even_the_right_one_is_refused():
             self.denied(STRANGER, *guess, QUORATE_SECRET=os.urandom(8).hex())
-            return b"failed authentication attempts for user guessed" in self.of(STRANGER, *guess, QUORATE_SECRET=secret)[2]
+            return (
+                b"failed authentication attempts for user guessed"
+                in self.of(STRANGER, *guess, QUORATE_SECRET=secret)[2]
+            )
+
         wait_until(even_the_right_one_is_refused, 60, "one may guess for ever")
 
     def test_a_new_secret_ends_what_the_old_one_began(self):
         secret = self.new_secret("watcher", "shop")
-        command = [BIN / "quorate", "--endpoints", self.cluster.endpoints(), "--user", "watcher", "-v", "watch", "shop/w"]
+        command = [
+            BIN / "quorate",
+            "--endpoints",
+            self.cluster.endpoints(),
+            "--user",
+            "watcher",
+            "-v",
+            "watch",
+            "shop/w",
+        ]
         environment = {**os.environ, **tls_environment(self.certs, STRANGER), "QUORATE_SECRET": secret}
-        with subprocess.Popen(command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as watch:
+        with subprocess.Popen(
+            command, env=environment, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True
+        ) as watch:
             try:
                 self.assertIn("watching from", watch.stderr.readline())
                 self.new_secret("watcher", "shop")
@@ -169,12 +228,15 @@ class Access(ClusterTest):
             self.denied(SHOP, "--node", "2", "get", "audited", "--read", "eventual")
             lines = self.cluster[2].log_text().splitlines()
             return any(all(word in line for word in ("DENIED", f"user={SHOP}", "audited")) for line in lines)
+
         wait_until(is_logged, 10, self.cluster[2].log_tail, interval=0.3)
 
     def test_other_users_of_the_machine_read_nothing(self):
         backup = self.cluster.directory / "private.backup"
         self.done(MANAGER, "backup", backup)
-        found = subprocess.run(["find", backup, self.cluster[1].data_dir, "-perm", "/o=rwx"], capture_output=True, check=False)
+        found = subprocess.run(
+            ["find", backup, self.cluster[1].data_dir, "-perm", "/o=rwx"], capture_output=True, check=False
+        )
         self.assertEqual(found.stdout, b"")
         self.assertTrue(backup.is_file() and self.cluster[1].data_dir.is_dir())
 
@@ -207,8 +269,22 @@ class Access(ClusterTest):
 
     def test_limits(self):
         self.done(MANAGER, "user", "set", BUSY, "--roles", "operators", "--limits", "requests=20")
-        out = self.done(BUSY, "--json", "bench", "--workload", "get", "--keys", "1", "--no-preload", "--clients", "4",
-                        "--duration", "2s", "--warmup", "0s")
+        out = self.done(
+            BUSY,
+            "--json",
+            "bench",
+            "--workload",
+            "get",
+            "--keys",
+            "1",
+            "--no-preload",
+            "--clients",
+            "4",
+            "--duration",
+            "2s",
+            "--warmup",
+            "0s",
+        )
         done = json.loads(out.splitlines()[-1])
         self.assertLess(done["ops"], 20 * 3 * 4, "three nodes, 20 a second each")
 

@@ -14,6 +14,7 @@ HOUR_US = 3_600_000_000
 
 def writes(key, value=b"2"):
     """For each write: its form in a Command, in an Operation and in a RangeOperation, and what it leaves of the value 1."""
+
     def forms(in_command, in_operation, fields, in_range, result):
         body = encode((1, key), *fields)
         return encode((in_command, body)), encode((in_operation, body)), encode(in_range), result
@@ -75,7 +76,9 @@ class EveryEncoding(SecureCluster):
 
     def test_a_write_needs_its_permissions(self):
         for write, name, reply, done in self.send_all(self.writer, b"drop/k"):
-            expected = (Code.DENIED, False) if write == "increment" else (Code.OK, True)  # An increment returns the value.
+            expected = (
+                (Code.DENIED, False) if write == "increment" else (Code.OK, True)
+            )  # An increment returns the value.
             self.assertEqual((reply.code, done), expected, name)
         for _, name, reply, _ in self.send_all(self.writer, b"open/k"):
             self.assertEqual(reply.code, Code.DENIED, name)

@@ -106,6 +106,7 @@ class RestrictedUsers(SecureCluster):
 
         def put_succeeds():
             return self.request(GUEST, "PUT", "/v1/keys/drop/k", "v", headers)[0] == 200
+
         for _ in range(2):
             self.ok(ADMIN, "user", "set", "sensor", "--roles", "drop", "--new-secret-file", secret)
             wait_until(put_succeeds, 10, "a put with the secret")

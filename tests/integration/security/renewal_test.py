@@ -17,8 +17,13 @@ class Renewal(unittest.TestCase):
         self.before = self.files()
 
     def create(self, words: str, succeeds: bool = True) -> str:
-        done = subprocess.run([BIN / "quorate", "certs", "create", self.certs, *words.split()],
-                              capture_output=True, text=True, timeout=30, check=False)
+        done = subprocess.run(
+            [BIN / "quorate", "certs", "create", self.certs, *words.split()],
+            capture_output=True,
+            text=True,
+            timeout=30,
+            check=False,
+        )
         self.assertEqual(done.returncode == 0, succeeds, done.stderr)
         return done.stdout + done.stderr
 
@@ -29,7 +34,9 @@ class Renewal(unittest.TestCase):
         return {name for name, data in self.files().items() if data != self.before.get(name)}
 
     def names(self) -> list[str]:
-        shown = json.loads(subprocess.check_output([BIN / "quorate", "certs", "show", self.certs / "member1.crt", "--json"]))
+        shown = json.loads(
+            subprocess.check_output([BIN / "quorate", "certs", "show", self.certs / "member1.crt", "--json"])
+        )
         return [shown["subject"], shown["role"], *shown["hosts"]]
 
     def test_keeps_names_and_adds_new_ones(self) -> None:

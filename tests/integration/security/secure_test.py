@@ -43,8 +43,11 @@ class Secure(ClusterTest):
         cls.addClassCleanup(cls.cluster.stop)
         cls.certs = cls.cluster.secure("--days", 10)
         cls.other = cls.cluster.directory / "other"  # another cluster's, whose authority is trusted here as well
-        subprocess.run([BIN / "quorate", "certs", "create", cls.other, "--cluster", "staging", "--hosts", "1=127.0.0.1"],
-                       check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(
+            [BIN / "quorate", "certs", "create", cls.other, "--cluster", "staging", "--hosts", "1=127.0.0.1"],
+            check=True,
+            stdout=subprocess.DEVNULL,
+        )
         with (cls.certs / "authority.crt").open("ab") as trusted:
             trusted.write((cls.other / "authority.crt").read_bytes())
         cls.cluster.__enter__()
@@ -60,6 +63,7 @@ class Secure(ClusterTest):
             self.assertEqual(got, code, error)
             self.assertIn(says, error.decode())
             return node_says in node.log_text()
+
         # More than once: a node writes only so many such lines a second.
         wait_until(ask, 10, lambda: f"node 1 does not say {node_says!r}\n" + node.log_tail(), interval=0.3)
 
@@ -72,18 +76,43 @@ class Secure(ClusterTest):
     @unittest.skipUnless(shutil.which("curl"), "no curl here")
     def test_curl_gets_in_with_tls_1_3_only(self):
         node = self.cluster[1]
-        curl = ["curl", "-sS", "--noproxy", "*", "-m", "10", "--cacert", self.certs / "authority.crt",
-                "--cert", self.certs / "client.crt", "--key", self.certs / "client.key",
-                f"https://{node.host}:{node.http_port}/v1/keys/by-curl"]
+        curl = [
+            "curl",
+            "-sS",
+            "--noproxy",
+            "*",
+            "-m",
+            "10",
+            "--cacert",
+            self.certs / "authority.crt",
+            "--cert",
+            self.certs / "client.crt",
+            "--key",
+            self.certs / "client.key",
+            f"https://{node.host}:{node.http_port}/v1/keys/by-curl",
+        ]
         subprocess.run([*curl, "-f", "-X", "PUT", "-d", "yes"], check=True, stdout=subprocess.DEVNULL)
         self.assertEqual(subprocess.check_output(curl), b"yes")
         self.assertNotEqual(subprocess.run([*curl, "--tls-max", "1.2"], capture_output=True, check=False).returncode, 0)
 
     def test_the_harness_tests_it(self):
         self.expect(OK, "del", "--from", "", "--yes")
-        words = ("-w", "register", "--time", "1s", "--timeout", "5s", "--out", self.cluster.directory / "test",
-                 "--endpoints", self.cluster.endpoints(1), *tls_flags(self.certs, "client"))
-        done = subprocess.run([ROOT / "jepsen" / "run", "test", *words], capture_output=True, text=True, timeout=60, check=False)
+        words = (
+            "-w",
+            "register",
+            "--time",
+            "1s",
+            "--timeout",
+            "5s",
+            "--out",
+            self.cluster.directory / "test",
+            "--endpoints",
+            self.cluster.endpoints(1),
+            *tls_flags(self.certs, "client"),
+        )
+        done = subprocess.run(
+            [ROOT / "jepsen" / "run", "test", *words], capture_output=True, text=True, timeout=60, check=False
+        )
         self.assertEqual(done.returncode, 0, done.stdout + done.stderr)
 
     def test_http_without_a_certificate_is_for_probes(self):
@@ -105,8 +134,25 @@ class Secure(ClusterTest):
     def test_an_expired_client_certificate(self):
         old = self.cluster.directory / "old"
         shutil.copytree(self.certs, old)
-        subprocess.run(["faketime", "-f", "-3d", BIN / "quorate", "certs", "create", old, "--cluster", "test",
-                        "--clients", "late", "--days", "1"], check=True, stdout=subprocess.DEVNULL)
+        subprocess.run(
+            [
+                "faketime",
+                "-f",
+                "-3d",
+                BIN / "quorate",
+                "certs",
+                "create",
+                old,
+                "--cluster",
+                "test",
+                "--clients",
+                "late",
+                "--days",
+                "1",
+            ],
+            check=True,
+            stdout=subprocess.DEVNULL,
+        )
         self.refused("it has expired", "its certificate has expired", env=tls_environment(old, "late"))
 
     def test_the_wrong_clients(self):
@@ -127,6 +173,7 @@ class Secure(ClusterTest):
 
         def gets_in(env):
             return self.quorate("--deadline", "1s", "get", "x", ids=(1,), env=os.environ | env)[0] != CANNOT_CONNECT
+
         self.cluster.certify("--clients", "thief", "--hosts", "4=127.0.0.1")
         for name in ("thief", "member4"):
             env = tls_environment(self.certs, name)
@@ -146,28 +193,35 @@ class Secure(ClusterTest):
         self.cluster.certify("--clients", "app")
         other = self.other
         ours = {"QUORATE_TLS_AUTHORITY": str(self.certs / "authority.crt")}
-        self.refused("its identity is not accepted", "belongs to cluster staging, not to test",
-                     env=tls_environment(other, "client") | ours)
+        self.refused(
+            "its identity is not accepted",
+            "belongs to cluster staging, not to test",
+            env=tls_environment(other, "client") | ours,
+        )
         foreign = ssl.create_default_context(cafile=self.certs / "authority.crt")
         foreign.load_cert_chain(other / "client.crt", other / "client.key")
         with socket.create_connection((node.host, node.http_port), timeout=5) as plain:
             with self.assertRaises(OSError), foreign.wrap_socket(plain, server_hostname=node.host) as tls:
                 tls.sendall(b"GET /v1/keys/colour HTTP/1.0\r\n\r\n")
                 self.assertEqual(tls.recv(1), b"never reached")
-        for directory, name, reason in ((self.certs, "app", "is not a member certificate"),
-                                        (other, "member1", "belongs to cluster staging, not to test")):
+        for directory, name, reason in (
+            (self.certs, "app", "is not a member certificate"),
+            (other, "member1", "belongs to cluster staging, not to test"),
+        ):
             context = ssl.create_default_context(cafile=self.certs / "authority.crt")
             context.load_cert_chain(directory / f"{name}.crt", directory / f"{name}.key")
             with socket.create_connection((node.host, node.peer_port), timeout=5) as plain:
                 with self.assertRaises(OSError), context.wrap_socket(plain, server_hostname=node.host) as tls:
                     self.assertEqual(tls.recv(1), b"never reached")
-            wait_until(lambda reason=reason: reason in node.log_text(), 5, lambda: "no line in the log\n" + node.log_tail())
+            wait_until(
+                lambda reason=reason: reason in node.log_text(), 5, lambda: "no line in the log\n" + node.log_tail()
+            )
 
     def test_half_a_handshake_costs_others_nothing(self):
         node = self.cluster.leader()
         waiting = [socket.create_connection(node.address, timeout=10) for _ in range(200)]
         for number, one in enumerate(waiting):
-            one.sendall(b"\x16\x03\x01\x02\x00\x01\x00"[:number % 8])
+            one.sendall(b"\x16\x03\x01\x02\x00\x01\x00"[: number % 8])
         began = time.monotonic()
         for _ in range(10):
             self.expect(OK, "put", "quick", "yes")
@@ -201,10 +255,14 @@ class Secure(ClusterTest):
         issue_expiring(self.certs, 10, "--hosts", f"3={node.host}")
         node.signal(signal.SIGHUP)
         wait_until(lambda: "certificate expires soon" in node.log_text(), 10, "no warning in the log")
-        wait_until(lambda: b"its certificate expires in 9 days" in self.quorate("doctor")[1], 5, "the doctor does not see it")
+        wait_until(
+            lambda: b"its certificate expires in 9 days" in self.quorate("doctor")[1], 5, "the doctor does not see it"
+        )
         before = ends(node)
         self.cluster.certify("--hosts", f"3={node.host}", "--renew", "--days", 100)
-        wait_until(lambda: ends(node) > before + 80 * 86400, 15, "the node still shows the old certificate", interval=0.2)
+        wait_until(
+            lambda: ends(node) > before + 80 * 86400, 15, "the node still shows the old certificate", interval=0.2
+        )
         (self.certs / "member3.crt").write_text("no certificate", encoding="ascii")
         wait_until(lambda: "the new certificate is not good" in node.log_text(), 15, "no error in the log")
         self.assertGreater(ends(node), before)

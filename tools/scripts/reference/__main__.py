@@ -37,14 +37,18 @@ def write_man_pages(programs: Path, directory: Path) -> int:
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(prog="./run docs", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser = argparse.ArgumentParser(
+        prog="./run docs", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
     mode = parser.add_mutually_exclusive_group()
     mode.add_argument("--check", action="store_true", help="change no file, and exit with 1 if a page is out of date")
     mode.add_argument("--man", type=Path, metavar="DIRECTORY", help="write the manual pages to DIRECTORY/man1")
     arguments = parser.parse_args()
     programs = Path(os.environ.get("QUORATE_BIN", ROOT / "build/release/bin"))
     try:
-        return write_man_pages(programs, arguments.man) if arguments.man else update_reference(programs, arguments.check)
+        return (
+            write_man_pages(programs, arguments.man) if arguments.man else update_reference(programs, arguments.check)
+        )
     except (SourceError, OSError) as error:
         print(f"cannot generate the reference pages: {error}", file=sys.stderr)
         return 2

@@ -9,7 +9,11 @@ from typing import Any, Callable
 ROOT = Path(__file__).resolve().parents[3]
 # One or more adjacent string literals.
 STRING = r'(?:"(?:\\.|[^"\\])*"\s*)+'
-OPERATORS: dict[type, Callable[[Any, Any], int]] = {ast.Mult: operator.mul, ast.LShift: operator.lshift, ast.Add: operator.add}
+OPERATORS: dict[type, Callable[[Any, Any], int]] = {
+    ast.Mult: operator.mul,
+    ast.LShift: operator.lshift,
+    ast.Add: operator.add,
+}
 
 
 class SourceError(Exception):

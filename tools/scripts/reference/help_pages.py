@@ -17,6 +17,7 @@ READ_OPTION = "--read"  # Many commands have it, so the CLI page describes it in
 @dataclasses.dataclass
 class Entry:
     """An option, argument or subcommand."""
+
     signature: str
     description: str
 
@@ -36,6 +37,7 @@ class Entry:
 @dataclasses.dataclass
 class Option:
     """The parts of an option or argument. Absent parts are empty."""
+
     names: list[str]
     kind: str
     default: str
@@ -70,13 +72,21 @@ def parse_entries(lines: list[str]) -> list[Entry]:
 
 def flatten_option_groups(text: str) -> str:
     """CLI11 prints a group's options indented below a heading. The examples show how they combine."""
-    return re.sub(r"(?m)^\[Option Group: .*\n(?:  .*\n)*?  Options:\n((?:    .*\n)+)",
-                  lambda group: re.sub(r"(?m)^  ", "", group[1]), text)
+    return re.sub(
+        r"(?m)^\[Option Group: .*\n(?:  .*\n)*?  Options:\n((?:    .*\n)+)",
+        lambda group: re.sub(r"(?m)^  ", "", group[1]),
+        text,
+    )
 
 
 def read_help(programs: Path, *command: str) -> Help:
-    done = subprocess.run([programs / command[0], *command[1:], "--help"], env={"LC_ALL": "C"}, capture_output=True,
-                          encoding="utf-8", check=False)
+    done = subprocess.run(
+        [programs / command[0], *command[1:], "--help"],
+        env={"LC_ALL": "C"},
+        capture_output=True,
+        encoding="utf-8",
+        check=False,
+    )
     summary, found, rest = done.stdout.partition("\nUsage: ")
     if done.returncode or not found:
         raise SourceError(f"{' '.join(command)} --help failed: {done.stderr.strip()}")
@@ -114,8 +124,13 @@ def parse_option(entry: Entry) -> Option:
 def option_row(entry: Entry) -> list[str]:
     option = parse_option(entry)
     description = "The [read level](#read-levels)." if READ_OPTION in option.names else prose(option.description)
-    return [", ".join(map(code, option.names)), code(option.kind), code(option.default), code(option.variable),
-            description.replace("\n", "<br>")]
+    return [
+        ", ".join(map(code, option.names)),
+        code(option.kind),
+        code(option.default),
+        code(option.variable),
+        description.replace("\n", "<br>"),
+    ]
 
 
 def option_table(help_text: Help) -> list[str]:
@@ -123,16 +138,31 @@ def option_table(help_text: Help) -> list[str]:
     rows = [option_row(entry) for entry in entries if "--help" not in entry.names]
     headings = ["Option", "Value", "Default", "Variable", "Description"]
     used = [column for column in range(len(headings)) if any(row[column] for row in rows)]
-    return [table([headings[column] for column in used], ([row[column] for column in used] for row in rows))] if rows else []
+    return (
+        [table([headings[column] for column in used], ([row[column] for column in used] for row in rows))]
+        if rows
+        else []
+    )
 
 
 def command_section(help_text: Help) -> list[str]:
-    blocks = [f"{'###' if len(help_text.command) > 2 else '##'} {help_text.name}", sentence(help_text.summary),
-              fenced(help_text.usage), *option_table(help_text)]
+    blocks = [
+        f"{'###' if len(help_text.command) > 2 else '##'} {help_text.name}",
+        sentence(help_text.summary),
+        fenced(help_text.usage),
+        *option_table(help_text),
+    ]
     if subcommands := help_text.sections.get("Subcommands"):
         anchor = "-".join(help_text.command)
-        blocks.append(table(["Command", "Description"], (
-            [f"[{code(entry.names[0])}](#{anchor}-{entry.names[0]})", prose(entry.description)] for entry in subcommands)))
+        blocks.append(
+            table(
+                ["Command", "Description"],
+                (
+                    [f"[{code(entry.names[0])}](#{anchor}-{entry.names[0]})", prose(entry.description)]
+                    for entry in subcommands
+                ),
+            )
+        )
     return blocks + ([fenced(help_text.footer)] if help_text.footer else [])
 
 
@@ -149,19 +179,30 @@ def read_levels_section(commands: list[Help]) -> list[str]:
 
 def configuration_page(programs: Path) -> list[str]:
     server = read_help(programs, "quorated")
-    return ["# Server configuration",
-            "This page lists every flag of the server, `quorated`. A setting comes from its flag, then from its environment "
-            "variable, then from the configuration file, where the key is the flag's name without `--`. "
-            "[Server behaviour](server.md#configuration-files) explains the syntax of the file.",
-            "## Flags", *option_table(server), "## Examples, units and exit codes", fenced(server.footer)]
+    return [
+        "# Server configuration",
+        "This page lists every flag of the server, `quorated`. A setting comes from its flag, then from its environment "
+        "variable, then from the configuration file, where the key is the flag's name without `--`. "
+        "[Server behaviour](server.md#configuration-files) explains the syntax of the file.",
+        "## Flags",
+        *option_table(server),
+        "## Examples, units and exit codes",
+        fenced(server.footer),
+    ]
 
 
 def cli_page(programs: Path) -> list[str]:
-    commands = [*all_commands(programs, "quorate"), *all_commands(programs, "quorate-inspect"),
-                *all_commands(programs, "quorate-convert")]
-    return ["# CLI reference",
-            "This page lists every command of `quorate`, and of the offline tools [`quorate-inspect`](#quorate-inspect) "
-            "and [`quorate-convert`](#quorate-convert). "
-            "The options of `quorate` itself apply to all of its commands. The [CLI guide](../guides/cli.md) is an introduction, "
-            "and [errors](errors.md) explains the exit codes.",
-            *(block for command in commands for block in command_section(command)), *read_levels_section(commands)]
+    commands = [
+        *all_commands(programs, "quorate"),
+        *all_commands(programs, "quorate-inspect"),
+        *all_commands(programs, "quorate-convert"),
+    ]
+    return [
+        "# CLI reference",
+        "This page lists every command of `quorate`, and of the offline tools [`quorate-inspect`](#quorate-inspect) "
+        "and [`quorate-convert`](#quorate-convert). "
+        "The options of `quorate` itself apply to all of its commands. The [CLI guide](../guides/cli.md) is an introduction, "
+        "and [errors](errors.md) explains the exit codes.",
+        *(block for command in commands for block in command_section(command)),
+        *read_levels_section(commands),
+    ]

@@ -14,7 +14,7 @@ PROGRAMS = ("quorated", "quorate", "quorate-inspect", "quorate-convert")
 SERVER_FILES = {
     "/etc/quorate/quorated.conf": "The configuration file of the systemd service quorated.",
     "/var/lib/quorate": "The data directory of the service. To use another one, set data-dir in the configuration file, make the "
-                        "user quorate its owner, and add it to ReadWritePaths= with `systemctl edit quorated`.",
+    "user quorate its owner, and add it to ReadWritePaths= with `systemctl edit quorated`.",
 }
 # Without these, groff may print typographic characters that a shell does not accept.
 ESCAPES = str.maketrans({"\\": r"\e", "-": r"\-", "'": r"\(aq", "`": r"\(ga", '"': r"\(dq", "~": r"\(ti", "^": r"\(ha"})
@@ -83,8 +83,11 @@ def option_list(entries: list[Entry]) -> list[str]:
     for option in map(parse_option, entries):
         ranged = re.fullmatch(r"([A-Z]+):(\d.*)", option.kind.removeprefix("TEXT:"))  # such as SIZE:4KiB..1GiB
         kind, allowed = ranged.groups() if ranged else (option.kind.removeprefix("TEXT:"), "")
-        lines += [".TP", f"{', '.join(map(bold, option.names))} {italic(kind)}".rstrip(),
-                  "\n.br\n".join(map(prose, option.description.splitlines()))]
+        lines += [
+            ".TP",
+            f"{', '.join(map(bold, option.names))} {italic(kind)}".rstrip(),
+            "\n.br\n".join(map(prose, option.description.splitlines())),
+        ]
         for label, fact in (("Range", allowed), ("Default", option.default), ("Environment", option.variable)):
             lines += [".br", f"{label}: {literal(fact)}"] if fact else []
     return lines
@@ -101,22 +104,32 @@ def page(help_text: Help, version: str, date: datetime.date) -> str:
     notes, exit_codes, example_lines = split_footer(help_text.footer)
     purpose = help_text.summary.split(". ")[0].rstrip(".")
     inherited = [".PP", f"The options of {link(command[:1])} also apply."] if len(command) > 1 else []
-    subcommands = [line for entry in entries.get("Subcommands", [])
-                   for line in (".TP", link([*command, entry.names[0]]), prose(full_stop(entry.description)))]
+    subcommands = [
+        line
+        for entry in entries.get("Subcommands", [])
+        for line in (".TP", link([*command, entry.names[0]]), prose(full_stop(entry.description)))
+    ]
     files = [line for path, text in SERVER_FILES.items() for line in (".TP", italic(path), prose(text))]
-    return "\n".join([
-        f'.TH {literal(page_name(command).upper())} 1 {date} "Quorate {version}" "Quorate Manual"',
-        ".nh", ".ad l", ".nr HY 0", ".ds AD l",  # Hyphenation and justification would distort flags and addresses.
-        *section("NAME", [literal(f"{page_name(command)} - {purpose[0].lower()}{purpose[1:]}")]),
-        *section("SYNOPSIS", [bold(help_text.name) + literal(help_text.usage.removeprefix(help_text.name))]),
-        *section("DESCRIPTION", paragraphs(f"{full_stop(help_text.summary)}\n{notes}")),
-        *section("COMMANDS", subcommands),
-        *section("ARGUMENTS", option_list(entries.get("Positionals", []))),
-        *section("OPTIONS", option_list(entries["Options"]) + inherited),
-        *section("EXIT STATUS", paragraphs(exit_codes)),
-        *section("FILES", files if command == ["quorated"] else []),
-        *section("EXAMPLES", examples(example_lines)),
-        *section("SEE ALSO", [", ".join(map(link, related_pages(command)))]), ""])
+    return "\n".join(
+        [
+            f'.TH {literal(page_name(command).upper())} 1 {date} "Quorate {version}" "Quorate Manual"',
+            ".nh",
+            ".ad l",
+            ".nr HY 0",
+            ".ds AD l",  # Hyphenation and justification would distort flags and addresses.
+            *section("NAME", [literal(f"{page_name(command)} - {purpose[0].lower()}{purpose[1:]}")]),
+            *section("SYNOPSIS", [bold(help_text.name) + literal(help_text.usage.removeprefix(help_text.name))]),
+            *section("DESCRIPTION", paragraphs(f"{full_stop(help_text.summary)}\n{notes}")),
+            *section("COMMANDS", subcommands),
+            *section("ARGUMENTS", option_list(entries.get("Positionals", []))),
+            *section("OPTIONS", option_list(entries["Options"]) + inherited),
+            *section("EXIT STATUS", paragraphs(exit_codes)),
+            *section("FILES", files if command == ["quorated"] else []),
+            *section("EXAMPLES", examples(example_lines)),
+            *section("SEE ALSO", [", ".join(map(link, related_pages(command)))]),
+            "",
+        ]
+    )
 
 
 def build_date() -> datetime.date:
@@ -128,5 +141,8 @@ def build_date() -> datetime.date:
 def generate(programs: Path) -> dict[str, str]:
     """Returns the text of each page by file name. `programs` is the directory of the built programs."""
     version = subprocess.check_output([programs / "quorated", "--version"], text=True).split()[1]
-    return {f"{page_name(help_text.command)}.1": page(help_text, version, build_date())
-            for program in PROGRAMS for help_text in all_commands(programs, program)}
+    return {
+        f"{page_name(help_text.command)}.1": page(help_text, version, build_date())
+        for program in PROGRAMS
+        for help_text in all_commands(programs, program)
+    }

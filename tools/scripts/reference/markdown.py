@@ -13,8 +13,10 @@ def code(text: str) -> str:
 def prose(text: str) -> str:
     """Turns plain text into Markdown. Flags become code, and existing `code` is kept."""
     parts = CODE.split(text)
-    return "".join(code(part.strip("`")) if number % 2 else re.sub(r"([*<\[\\])", r"\\\1", part)
-                   for number, part in enumerate(parts))
+    return "".join(
+        code(part.strip("`")) if number % 2 else re.sub(r"([*<\[\\])", r"\\\1", part)
+        for number, part in enumerate(parts)
+    )
 
 
 def full_stop(text: str) -> str:

@@ -50,7 +50,9 @@ def check(seen: Observations) -> list[Json]:
     for timeline in seen.timelines:
         for call in seen.calls:
             if timeline.covers(call.input_revision, call.revision):
-                calls.add(call.at_us, _call_violation(call, timeline) or _lease_violation(call.revision, timeline, seen))
+                calls.add(
+                    call.at_us, _call_violation(call, timeline) or _lease_violation(call.revision, timeline, seen)
+                )
         for revision in timeline.revisions[1:]:
             if revision not in acknowledged:
                 calls.add(timeline.seen_us[revision], _origin_violation(revision, timeline, seen))
@@ -95,8 +97,11 @@ def _page_violation(page: Page, timeline: Timeline) -> str | None:
     subject = f"a watch response for the revisions {page.after + 1} to {page.through}"
     if any(one.revision > following.revision for one, following in itertools.pairwise(page.events)):
         return f"{subject} had its events out of order. Request: {page.request}"
-    expected = [event for event in timeline.events(page.after, page.through)
-                if model.selects(page.request, event.record.key) and f"NO{event.type}" not in page.request.get("filters", ())]
+    expected = [
+        event
+        for event in timeline.events(page.after, page.through)
+        if model.selects(page.request, event.record.key) and f"NO{event.type}" not in page.request.get("filters", ())
+    ]
     received = sorted(page.events, key=lambda event: (event.revision, event.record.key))
     for got, wanted in itertools.zip_longest(received, expected):
         # A compaction can remove the previous record, so streams.py checks its absence.

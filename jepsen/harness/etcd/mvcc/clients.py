@@ -70,7 +70,9 @@ class Clients:
             return
         near_floor = self._compaction.floor - worker.chance.randrange(2)
         revision = worker.chance.choice((0, 0, 0, self._recent_change(worker), near_floor))
-        self._read(worker, "range", generator.read() | {"revision": revision, "serializable": worker.chance.random() < 0.6})
+        self._read(
+            worker, "range", generator.read() | {"revision": revision, "serializable": worker.chance.random() < 0.6}
+        )
 
     def _read(self, worker: Worker, kind: str, request: Json) -> None:
         if reply := worker.call(None, METHODS[kind], **request):

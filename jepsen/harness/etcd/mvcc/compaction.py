@@ -7,7 +7,9 @@ from harness.etcd.tally import Tally
 from harness.etcd.worker import OUT_OF_RANGE, Worker
 from nemesis import REGISTRY
 
-RETAINED_US = quantity.seconds(settings.RETENTION) * 1e6 / 2  # Half of the retention leaves a margin for the cluster clock.
+RETAINED_US = (
+    quantity.seconds(settings.RETENTION) * 1e6 / 2
+)  # Half of the retention leaves a margin for the cluster clock.
 
 
 class Compaction:
@@ -43,5 +45,7 @@ class Compaction:
             return
         served = worker.call(None, "Range", key=PREFIX, revision=floor - 1)
         if served or worker.status == OUT_OF_RANGE:
-            self.tally.add(worker.driver.now_us(),
-                           f"{claim} at revision {floor}, but revision {floor - 1} could still be read" if served else None)
+            self.tally.add(
+                worker.driver.now_us(),
+                f"{claim} at revision {floor}, but revision {floor - 1} could still be read" if served else None,
+            )

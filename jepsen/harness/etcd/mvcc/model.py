@@ -9,8 +9,14 @@ from harness.thread_driver import Json
 
 KEPT_BYTES = 24  # of a large value, which include its unique beginning
 RELATIONS = {"EQUAL": operator.eq, "NOT_EQUAL": operator.ne, "LESS": operator.lt, "GREATER": operator.gt}
-FIELDS = {"KEY": "key", "VERSION": "version", "CREATE": "create_revision", "MOD": "mod_revision", "VALUE": "value",
-          "LEASE": "lease"}
+FIELDS = {
+    "KEY": "key",
+    "VERSION": "version",
+    "CREATE": "create_revision",
+    "MOD": "mod_revision",
+    "VALUE": "value",
+    "LEASE": "lease",
+}
 
 
 class Record(NamedTuple):
@@ -61,8 +67,9 @@ def result_of(kind: str, reply: Message) -> Any:
         return record_of(reply.prev_kv) if reply.prev_kv else None
     if kind == "delete_range":
         return reply.deleted, [record_of(item) for item in reply.prev_kvs]
-    return reply.succeeded, [result_of(name.removeprefix("response_"), one)
-                             for response in reply.responses for name, one in response.items()]
+    return reply.succeeded, [
+        result_of(name.removeprefix("response_"), one) for response in reply.responses for name, one in response.items()
+    ]
 
 
 def execute(kind: str, request: Json, before: State, revision: int) -> tuple[Any, State]:
@@ -77,9 +84,13 @@ def execute(kind: str, request: Json, before: State, revision: int) -> tuple[Any
         if kind == "delete_range":
             deleted = [state.pop(record.key) for record in _select(request, state)]
             return DeleteResult(len(deleted), deleted if request.get("prev_kv") else [])
-        succeeded = all(_holds(one, before) for one in request.get("compare", ()))  # Nested comparisons also see the old state.
+        succeeded = all(
+            _holds(one, before) for one in request.get("compare", ())
+        )  # Nested comparisons also see the old state.
         steps = request["success" if succeeded else "failure"]
-        return TxnResult(succeeded, [run(name.removeprefix("request_"), one) for step in steps for name, one in step.items()])
+        return TxnResult(
+            succeeded, [run(name.removeprefix("request_"), one) for step in steps for name, one in step.items()]
+        )
 
     return run(kind, request), state
 
@@ -92,11 +103,17 @@ def _range(request: Json, state: State) -> RangeResult:
     selected = _select(request, state)
     if request.get("count_only"):
         return RangeResult([], len(selected), False)
-    records = [one for one in selected if one.mod_revision >= request.get("min_mod_revision", 0)
-               and one.create_revision <= request.get("max_create_revision", one.create_revision)]
-    records.sort(key=operator.attrgetter(FIELDS[request.get("sort_target", "KEY")]),
-                 reverse=request.get("sort_order") == "DESCEND")
-    page = [one._replace(value=b"") if request.get("keys_only") else one for one in records[:request.get("limit")]]
+    records = [
+        one
+        for one in selected
+        if one.mod_revision >= request.get("min_mod_revision", 0)
+        and one.create_revision <= request.get("max_create_revision", one.create_revision)
+    ]
+    records.sort(
+        key=operator.attrgetter(FIELDS[request.get("sort_target", "KEY")]),
+        reverse=request.get("sort_order") == "DESCEND",
+    )
+    page = [one._replace(value=b"") if request.get("keys_only") else one for one in records[: request.get("limit")]]
     return RangeResult(page, len(selected), len(page) < len(records))
 
 
@@ -113,4 +130,6 @@ def _holds(comparison: Json, state: State) -> bool:
     records, field = _select(comparison, state), FIELDS[comparison["target"]]
     if not records and field == "value":
         return False
-    return all(RELATIONS[comparison["result"]](getattr(one, field), comparison[field]) for one in records or [Record(b"")])
+    return all(
+        RELATIONS[comparison["result"]](getattr(one, field), comparison[field]) for one in records or [Record(b"")]
+    )

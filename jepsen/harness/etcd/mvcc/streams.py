@@ -45,7 +45,9 @@ class WatchStream:
         chance = self._worker.chance
         end = time.monotonic() + chance.uniform(1, MAX_LIFETIME)
         window = chance.choice((1 << 16, 1 << 20))
-        with contextlib.suppress(GrpcError, EOFError, OSError), contextlib.closing(self._worker.connect(window)) as connection:
+        with contextlib.suppress(GrpcError, EOFError, OSError), contextlib.closing(
+            self._worker.connect(window)
+        ) as connection:
             stream = connection.stream("Watch", chance.choice((None, {"hasleader": "true"})))
             while time.monotonic() < end and not self._worker.driver.stopping.is_set():
                 stream.send(**self.next_request())
@@ -55,9 +57,16 @@ class WatchStream:
     def next_request(self) -> Json:
         chance, reported = self._worker.chance, self._worker.reported.highest()
         if len(self._watches) + len(self._creations) < MAX_WATCHES:
-            start = chance.choice((0, reported + chance.randint(0, 1), max(1, reported - chance.randrange(MAX_REWIND)),
-                                   reported + chance.randrange(MAX_LEAD), self._compaction.floor,
-                                   self._compaction.floor + chance.choice((-1, 1))))
+            start = chance.choice(
+                (
+                    0,
+                    reported + chance.randint(0, 1),
+                    max(1, reported - chance.randrange(MAX_REWIND)),
+                    reported + chance.randrange(MAX_LEAD),
+                    self._compaction.floor,
+                    self._compaction.floor + chance.choice((-1, 1)),
+                )
+            )
             request = Generator(chance, {}).watch() | {"watch_id": next(self._ids), "start_revision": start}
             self._creations[request["watch_id"]] = request, reported
             return {"create_request": request}
@@ -97,8 +106,10 @@ class WatchStream:
         elif message.watch_id in self._watches:
             self._receive_events(self._watches[message.watch_id], message)
         else:
-            self._worker.reported.tally.add(self._worker.driver.now_us(),
-                                            f"node {self._node.id} sent revision {revision} to a watch that was not open")
+            self._worker.reported.tally.add(
+                self._worker.driver.now_us(),
+                f"node {self._node.id} sent revision {revision} to a watch that was not open",
+            )
 
     def _receive_events(self, watch: Watch, message: Message) -> None:
         watch.fragments += map(event_of, message.events)
@@ -112,12 +123,17 @@ class WatchStream:
 
     def _advance(self, watch: Watch, through: int, events: list[Event]) -> None:
         if through < watch.earliest_progress:
-            self._worker.reported.tally.add(self._worker.driver.now_us(), f"node {self._node.id} reported revision {through} "
-                                            f"to a watch that was already past {watch.earliest_progress}")
+            self._worker.reported.tally.add(
+                self._worker.driver.now_us(),
+                f"node {self._node.id} reported revision {through} "
+                f"to a watch that was already past {watch.earliest_progress}",
+            )
         self._pages.append(Page(self._worker.driver.now_us(), watch.request, watch.position, through, events))
         watch.position = max(watch.position, through)
         if events:
             watch.earliest_progress = events[-1].revision
 
     def _check_order(self, subject: str, revision: int, required: int) -> None:
-        self._worker.reported.check(self._worker.driver.now_us(), f"{subject} at node {self._node.id}", revision, required)
+        self._worker.reported.check(
+            self._worker.driver.now_us(), f"{subject} at node {self._node.id}", revision, required
+        )

@@ -11,9 +11,21 @@ from harness.everyday.crowd.load import DOCUMENT, FETCH, FOLDER, GET, LEASE, LEA
 from harness.everyday.crowd.transport import Failed, Overloaded, Page, SlowSocket, Target
 from harness.everyday.pipeline import Pipeline
 
-METHODS = {GET: "Range", LIST: "Range", STREAM: "RangeStream", LEASE_KEYS: "LeaseTimeToLive", FETCH: "Txn", TAKE: "DeleteRange"}
-PATHS = {GET: "/v3/kv/range", LIST: "/v3/kv/range", LEASE_KEYS: "/v3/lease/timetolive", FETCH: "/v3/kv/txn",
-         TAKE: "/v3/kv/deleterange"}
+METHODS = {
+    GET: "Range",
+    LIST: "Range",
+    STREAM: "RangeStream",
+    LEASE_KEYS: "LeaseTimeToLive",
+    FETCH: "Txn",
+    TAKE: "DeleteRange",
+}
+PATHS = {
+    GET: "/v3/kv/range",
+    LIST: "/v3/kv/range",
+    LEASE_KEYS: "/v3/lease/timetolive",
+    FETCH: "/v3/kv/txn",
+    TAKE: "/v3/kv/deleterange",
+}
 RESOURCE_EXHAUSTED = 8
 WINDOW = 1 << 20  # of HTTP/2. It exceeds that of TCP, so the reader's rate sets the pace
 
@@ -22,8 +34,13 @@ def _fields(request: Request) -> dict[str, Any]:
     document, own = {"key": DOCUMENT.encode()}, {"key": request.key.encode()}
     folder = {"key": FOLDER.encode(), "range_end": prefix_end(FOLDER)}
     fields: dict[str, dict[str, Any]] = {
-        GET: document, LIST: folder, STREAM: folder, LEASE_KEYS: {"ID": LEASE, "keys": True},
-        FETCH: {"success": [{"request_range": document}, {"request_put": own}]}, TAKE: {**own, "prev_kv": True}}
+        GET: document,
+        LIST: folder,
+        STREAM: folder,
+        LEASE_KEYS: {"ID": LEASE, "keys": True},
+        FETCH: {"success": [{"request_range": document}, {"request_put": own}]},
+        TAKE: {**own, "prev_kv": True},
+    }
     return fields[request.reply]
 
 
@@ -51,7 +68,9 @@ def _json_body(request: Request) -> bytes:
 
 def _json_page(reply: str, status: int, body: bytes) -> Page:
     if status != http.client.OK:
-        raise (Overloaded if status == http.client.TOO_MANY_REQUESTS else Failed)(f"status {status}: {body.decode().strip()}")
+        raise (Overloaded if status == http.client.TOO_MANY_REQUESTS else Failed)(
+            f"status {status}: {body.decode().strip()}"
+        )
     return Page(list(map(unb64, _values(reply, json.loads(body)))))
 
 
@@ -61,7 +80,9 @@ def _deadline_header(target: Target) -> dict[str, str]:
 
 class Grpc:
     def __init__(self, target: Target) -> None:
-        self._client = GrpcClient(target.address, timeout=target.timeout, metadata=_deadline_header(target), window=WINDOW)
+        self._client = GrpcClient(
+            target.address, timeout=target.timeout, metadata=_deadline_header(target), window=WINDOW
+        )
         self.socket: socket.socket = SlowSocket(self._client.connection.socket, target)
         self._client.connection.socket = self.socket
 
@@ -87,8 +108,14 @@ class JsonHttp2:
         self._connection.socket = self.socket
 
     def start(self, request: Request) -> Callable[[], Page]:
-        headers = {":method": "POST", ":scheme": "http", ":authority": self._target.address[0], ":path": PATHS[request.reply],
-                   "content-type": "application/json", **_deadline_header(self._target)}
+        headers = {
+            ":method": "POST",
+            ":scheme": "http",
+            ":authority": self._target.address[0],
+            ":path": PATHS[request.reply],
+            "content-type": "application/json",
+            **_deadline_header(self._target),
+        }
         stream = self._connection.open(headers.items())
         self._connection.send(stream, _json_body(request), True, self._target.timeout)
         return lambda: self._read(request.reply, stream)

@@ -10,15 +10,20 @@ NATIVE, V1, GRPC, JSON, JSON2 = TRANSPORTS = ("native", "v1", "grpc", "json", "j
 GET, LIST, STREAM, LEASE_KEYS, FETCH, TAKE = REPLIES = ("get", "list", "range-stream", "lease-keys", "fetch", "take")
 WRITES = (FETCH, TAKE)
 Cell = tuple[str, str]  # a transport and a kind of reply
-CELLS = tuple((transport, reply) for transport in TRANSPORTS for reply in REPLIES if reply != STREAM or transport == GRPC)
+CELLS = tuple(
+    (transport, reply) for transport in TRANSPORTS for reply in REPLIES if reply != STREAM or transport == GRPC
+)
 
 SMALLEST_MEMORY = 384 << 20  # of --memory. It leaves a pool of 41 MiB for clients
 TOTAL_BYTES = 48_000_000  # of all replies. They exceed that pool even after the sockets have taken their part
-TCP_WINDOW = 64 << 10     # A larger one would move the replies from the node's memory into its sockets.
+TCP_WINDOW = 64 << 10  # A larger one would move the replies from the node's memory into its sockets.
 SHAPES = ((48, 1), (72, 1), (15, 8), (4, 100))  # connections, and the calls in flight on each
 DOCUMENT, FOLDER, LEASE = "crowd/document", "crowd/folder/", 4242
 ITEM_BYTES, LEASED_KEY_BYTES = 15_000, 4000  # Smaller ones would cost the readers more CPU time than the node.
-IDEMPOTENCY_VERSION, STREAM_VERSION = 17, 19  # Releases with these feature versions have idempotency keys and RangeStream.
+IDEMPOTENCY_VERSION, STREAM_VERSION = (
+    17,
+    19,
+)  # Releases with these feature versions have idempotency keys and RangeStream.
 
 
 class Request(NamedTuple):
@@ -32,10 +37,10 @@ class Crowd(NamedTuple):
     cells: tuple[Cell, ...]  # The connections take these in turn.
     connections: int
     depth: int
-    seconds: float           # that a connection needs to read its values
-    compacts: bool = False   # The history is compacted meanwhile.
-    keyed: bool = False      # Writes have idempotency keys, so they may be declined at the limit on stored results.
-    name: str = "calls"      # separates the keys of several crowds
+    seconds: float  # that a connection needs to read its values
+    compacts: bool = False  # The history is compacted meanwhile.
+    keyed: bool = False  # Writes have idempotency keys, so they may be declined at the limit on stored results.
+    name: str = "calls"  # separates the keys of several crowds
 
     @property
     def reply_bytes(self) -> int:
@@ -69,12 +74,18 @@ class Crowd(NamedTuple):
     def at_version(self, feature_version: int) -> "Crowd":
         """The same crowd without the features that an older release lacks."""
         stream = STREAM if feature_version >= STREAM_VERSION else LIST
-        return self._replace(cells=tuple((transport, stream if reply == STREAM else reply) for transport, reply in self.cells),
-                             keyed=self.keyed and feature_version >= IDEMPOTENCY_VERSION)
+        return self._replace(
+            cells=tuple((transport, stream if reply == STREAM else reply) for transport, reply in self.cells),
+            keyed=self.keyed and feature_version >= IDEMPOTENCY_VERSION,
+        )
 
     def __str__(self) -> str:
-        return (f"{self.connections} slow readers of {self.depth} x {self.reply_bytes} bytes in {self.seconds:g} s: "
-                + ", ".join(map(" ".join, self.cells)) + self.compacts * "; compactions" + self.keyed * "; idempotency keys")
+        return (
+            f"{self.connections} slow readers of {self.depth} x {self.reply_bytes} bytes in {self.seconds:g} s: "
+            + ", ".join(map(" ".join, self.cells))
+            + self.compacts * "; compactions"
+            + self.keyed * "; idempotency keys"
+        )
 
 
 def choose(chance: random.Random) -> Crowd:
@@ -93,6 +104,12 @@ def choose(chance: random.Random) -> Crowd:
 def values_of(reply: str, size: int) -> list[bytes]:
     """The values or keys of a complete reply. Text keeps its size in the JSON of /v1/."""
     if reply == LEASE_KEYS:
-        return [(b"crowd/leased/%04d" % number).ljust(LEASED_KEY_BYTES, b"k") for number in range(size // LEASED_KEY_BYTES)]
+        return [
+            (b"crowd/leased/%04d" % number).ljust(LEASED_KEY_BYTES, b"k") for number in range(size // LEASED_KEY_BYTES)
+        ]
     text = random.Random(0).randbytes(size // 2).hex().encode()
-    return [text[start:start + ITEM_BYTES] for start in range(0, len(text), ITEM_BYTES)] if reply in (LIST, STREAM) else [text]
+    return (
+        [text[start : start + ITEM_BYTES] for start in range(0, len(text), ITEM_BYTES)]
+        if reply in (LIST, STREAM)
+        else [text]
+    )

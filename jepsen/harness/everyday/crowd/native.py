@@ -24,9 +24,14 @@ def _frame(request: Request, deadline: int) -> tuple[int, bytes, bytes]:
     if request.reply == LEASE_KEYS:
         lease = {**read, "id": LEASE, "with_keys": True, "after_key": request.resume}
         return wire.LEASES, SCHEMA.encode("LeaseRequest", lease), b""
-    commands: dict[str, dict[str, Any]] = {FETCH: {"transaction": {"then": [{"get": DOCUMENT}, {"put": {"key": request.key}}]}},
-                                           TAKE: {"delete": {"key": request.key, "return_previous": True}}}
-    command = {**commands[request.reply], "idempotency": {"key": request.idempotency_key} if request.idempotency_key else None}
+    commands: dict[str, dict[str, Any]] = {
+        FETCH: {"transaction": {"then": [{"get": DOCUMENT}, {"put": {"key": request.key}}]}},
+        TAKE: {"delete": {"key": request.key, "return_previous": True}},
+    }
+    command = {
+        **commands[request.reply],
+        "idempotency": {"key": request.idempotency_key} if request.idempotency_key else None,
+    }
     return wire.WRITE, SCHEMA.encode("RequestHeader", header), SCHEMA.encode("Command", command)
 
 

@@ -18,10 +18,15 @@ from harness.everyday.crowd.transport import Declined, Failed, Overloaded, Page,
 from harness.neighbours.journal import Journal
 
 CONNECT: dict[str, Callable[[Target], Transport]] = {
-    load.NATIVE: native.Native, load.V1: v1.V1, load.GRPC: etcd.Grpc, load.JSON: etcd.Json, load.JSON2: etcd.JsonHttp2}
+    load.NATIVE: native.Native,
+    load.V1: v1.V1,
+    load.GRPC: etcd.Grpc,
+    load.JSON: etcd.Json,
+    load.JSON2: etcd.JsonHttp2,
+}
 # The last two mean that a reply is malformed.
 BROKEN_CONNECTION = (OSError, http.client.HTTPException, wire.Lost, ValueError, LookupError)
-WARM_UP = 1.2      # seconds between connecting and calling, because a connection gets less memory in its first second
+WARM_UP = 1.2  # seconds between connecting and calling, because a connection gets less memory in its first second
 RETRY_PAUSE = 0.2  # seconds
 
 Record = Callable[..., None]  # takes the fields of a call in the journal, apart from its times
@@ -107,15 +112,22 @@ def _compactions(address: tuple[str, int], deadline: int, record: Record) -> Ite
 
 def run(crowd: Crowd, addresses: Addresses, deadline: int, record: Record, now: Callable[[], int]) -> None:
     """`record` also gets the time `invoked`, from `now`."""
+
     def record_call(**fields: object) -> None:
         record(invoked=invoked, **fields)
 
-    readers = {_Reader(name, Target(addresses.of(name), deadline, crowd.bytes_per_second), crowd.reply_bytes, record_call): calls
-               for name, calls in crowd.readers()}
+    readers = {
+        _Reader(
+            name, Target(addresses.of(name), deadline, crowd.bytes_per_second), crowd.reply_bytes, record_call
+        ): calls
+        for name, calls in crowd.readers()
+    }
     time.sleep(WARM_UP)
     invoked = now()
-    with (_compactions(addresses.of(load.GRPC), deadline, record_call) if crowd.compacts else contextlib.nullcontext(),
-          concurrent.futures.ThreadPoolExecutor(len(readers)) as pool):
+    with (
+        _compactions(addresses.of(load.GRPC), deadline, record_call) if crowd.compacts else contextlib.nullcontext(),
+        concurrent.futures.ThreadPoolExecutor(len(readers)) as pool,
+    ):
         for future in [pool.submit(reader.call, calls) for reader, calls in readers.items()]:
             future.result()
 
@@ -123,8 +135,13 @@ def run(crowd: Crowd, addresses: Addresses, deadline: int, record: Record, now: 
 def main() -> None:
     journal = Journal("")
     settings = journal.settings
-    run(Crowd(*settings["crowd"]), Addresses(*settings["addresses"]), settings["deadline"],
-        functools.partial(journal.record, "call"), journal.now)
+    run(
+        Crowd(*settings["crowd"]),
+        Addresses(*settings["addresses"]),
+        settings["deadline"],
+        functools.partial(journal.record, "call"),
+        journal.now,
+    )
 
 
 if __name__ == "__main__":

@@ -15,9 +15,13 @@ ERRORS = {"OVERLOADED": Overloaded, "TOO_MANY": Declined}
 def _route(request: Request) -> str:
     """It ends where another parameter may follow."""
     after = f"after={request.resume}&" if request.resume else ""
-    return {GET: f"GET /v1/keys/{DOCUMENT}?", LIST: f"GET /v1/keys?prefix={FOLDER}&",
-            LEASE_KEYS: f"GET /v1/leases/{LEASE}?keys&{after}", FETCH: "POST /v1/txn?",
-            TAKE: f"DELETE /v1/keys/{request.key}?return-previous&"}[request.reply]
+    return {
+        GET: f"GET /v1/keys/{DOCUMENT}?",
+        LIST: f"GET /v1/keys?prefix={FOLDER}&",
+        LEASE_KEYS: f"GET /v1/leases/{LEASE}?keys&{after}",
+        FETCH: "POST /v1/txn?",
+        TAKE: f"DELETE /v1/keys/{request.key}?return-previous&",
+    }[request.reply]
 
 
 def _body(request: Request) -> bytes:
@@ -44,6 +48,7 @@ class V1:
         self._pipeline, self._deadline = Pipeline(self.socket), target.deadline
 
     def start(self, request: Request) -> Callable[[], Page]:
-        self._pipeline.send(f"{_route(request)}deadline={self._deadline}s", _body(request),
-                            {"Idempotency-Key": request.idempotency_key})
+        self._pipeline.send(
+            f"{_route(request)}deadline={self._deadline}s", _body(request), {"Idempotency-Key": request.idempotency_key}
+        )
         return lambda: _page(request.reply, *self._pipeline.receive())
