@@ -20,6 +20,7 @@ from processes import DIE_WITH_PARENT, ROOT, spawn
 
 KNOWN = ROOT / "jepsen" / "databases"
 CLIENTS = 8  # each runs its own client program
+STARTUP_SECONDS = 30  # for all of them at once, which may be interpreters on a busy machine
 FAULTS = (
     "kill-one",
     "kill-leader",
@@ -104,7 +105,11 @@ class Client:
         self._process: subprocess.Popen[bytes] | None = None
         self._lock = threading.Lock()
 
-    def call(self, operation: dict[str, Any]) -> dict[str, Any]:
+    def start(self) -> None:
+        """Waits until the program answers, so that its startup does not count against the first operation."""
+        self.call({"f": "status", "node": 1}, STARTUP_SECONDS)
+
+    def call(self, operation: dict[str, Any], grace: float = 1) -> dict[str, Any]:
         """Returns the outcome, whose type is "info" if it is unknown."""
         with self._lock:
             try:
@@ -112,7 +117,7 @@ class Client:
                 assert process.stdin and process.stdout
                 process.stdin.write(json.dumps(operation).encode() + b"\n")
                 process.stdin.flush()
-                outcome = json.loads(self._read_line(process.stdout.fileno()))
+                outcome = json.loads(self._read_line(process.stdout.fileno(), grace))
                 if outcome["type"] in ("ok", "fail", "info"):
                     return dict(outcome)
                 raise ValueError(f"invalid outcome type: {outcome['type']}")
@@ -136,9 +141,9 @@ class Client:
             )
         return self._process
 
-    def _read_line(self, out: int) -> bytes:
+    def _read_line(self, out: int, grace: float) -> bytes:
         """Waits over twice the program's own timeout, because the program can classify the outcome better."""
-        line, deadline = b"", time.monotonic() + 2 * self.timeout + 1
+        line, deadline = b"", time.monotonic() + 2 * self.timeout + grace
         while not line.endswith(b"\n"):
             if not select.select([out], [], [], max(0.0, deadline - time.monotonic()))[0]:
                 raise TimeoutError("the client program does not answer")

@@ -33,11 +33,10 @@ class DatabaseDriver(ThreadDriver):
     def run_client(self, number: int) -> None:
         rng = random.Random(self.plan.seed * 1_000_003 + number)
         client, process = Client(self.database, self.nodes, self.plan.timeout), next(self.client_numbers)
-        client.call({"f": "status", "node": 1})  # starts the program
+        client.start()
         for _ in self.turns(rng.random()):
-            if (
-                self._run_operation(client, process, rng) == "info"
-            ):  # it may still take effect, so continue as a new client
+            if self._run_operation(client, process, rng) == "info":
+                # The operation may still take effect, so this thread continues as a new client.
                 process = next(self.client_numbers)
         client.close()
 

@@ -106,6 +106,14 @@ class Databases(unittest.TestCase):
         )
         self.assertIn("does not exist", run("--database", self.path).stderr)
 
+    def test_a_client_may_start_slowly(self) -> None:
+        folder = self.toy()
+        slow = CLIENT.replace(
+            "for line in", 'if os.environ["TIMEOUT"] == "0.5":\n    __import__("time").sleep(3)\nfor line in'
+        )
+        (folder / "client").write_text(slow, encoding="utf-8")
+        self.judge(folder, "new", 0, "--nodes", 1, "--time", 1, "--clients", 1, "--timeout", "500ms")
+
     @unittest.skipUnless(shutil.which("redis-server"), "SKIPPED: needs Redis (./run setup peers)")
     def test_a_replica_of_redis_serves_old_values(self) -> None:
         self.judge("redis", "primary", 0, "--time", 2, "--rate", 200)
