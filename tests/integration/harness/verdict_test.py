@@ -210,7 +210,7 @@ class Headlines(VerdictTest):
                 re.findall(r'violation\.checker = "(.*?)"', source) + re.findall(r'"(G\d[a-z-]*|G-[a-z-]+)"', source)
             )
         for path in (ROOT / "jepsen" / "harness").rglob("*.py"):
-            names |= set(re.findall(r'(?:row|Tally)\("([\w-]+)", (?!"unknown")', path.read_text()))
+            names |= set(re.findall(r'(?:row|Tally)\(\s*"([\w-]+)",\s+(?!\s|"unknown")', path.read_text()))
         names -= {"name_", "checker"}  # variables, whose values are listed above
         of_harness = {rule.cause for rule in health.RULES} | {convergence.CAUSE, "two-leaders"}
         self.assertEqual(names | set(HISTORIES) | of_harness, set(causes.CAUSES))
