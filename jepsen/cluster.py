@@ -154,6 +154,7 @@ class Node:
         self.process = None
         self.paused = False
         self.tables_corrupted = 0  # by injected faults
+        self.logged_without_disk = []  # the ranges of log_text() that were written while every disk access failed
         self.exits = []         # each unexpected Exit, recorded at the next start
         self._log_start = 0     # the offset at which the output of its latest process begins
         self.crash_kind = ""    # set by a fault that did more than SIGKILL, until the next start: see report/coverage.py

@@ -246,15 +246,21 @@ class DiskSlow(DiskStuck):
 class DiskEio(_DiskNemesis):
     name = "disk-eio"
     help = "every access to a node's disk fails with EIO. The node must exit, and later restarts from its fsynced data"
+    log_start = None
 
     def begin(self):
         self.nodes = self.some(1)
         node = self.nodes[0]
         node.note_crash()
+        self.log_start = len(node.log_text())
         node.disk.shut_down()
         return Fault([node.id], f"disk of node {node.id} fails with EIO")
 
     def end(self):
+        if self.log_start is not None:
+            node = self.nodes[0]
+            node.kill()
+            node.logged_without_disk.append(range(self.log_start, len(node.log_text())))
         self.start_again()
 
 

@@ -35,6 +35,8 @@ def has_unexplained_corruption(node: Node) -> bool:
 
 
 def first_finding(node: Node) -> str:
-    return next(
-        (line[line.index(text) :] for line in node.log_text().splitlines() for text in FINDINGS if text in line), ""
-    )
+    """A node takes a failed read for corruption, so its findings do not count while a fault fails its whole disk."""
+    log = node.log_text()
+    for span in reversed(node.logged_without_disk):
+        log = log[: span.start] + "\n" + log[span.stop :]
+    return next((line[line.index(text) :] for line in log.splitlines() for text in FINDINGS if text in line), "")

@@ -10,6 +10,7 @@ import unittest
 import wire
 from cluster import Cluster, wait_until
 from harness.all_features import rebuilds
+from harness.all_features.rebuilds import has_unexplained_corruption
 from nemesis import _damage, _tables
 
 # Prints the error number of each read of 10 bytes.
@@ -113,6 +114,15 @@ class Rebuilds(unittest.TestCase):
             ([from_log, installed, rebuilds.REPLACED], 2),
         ):
             self.assertEqual(rebuilds.count_rebuilds("\n".join(lines)), count, lines)
+
+
+class Findings(unittest.TestCase):
+    def test_a_failed_disk_explains_only_the_findings_of_its_own_time(self):
+        line = "found corruption in the database\n"
+        for spans, unexplained in (([], True), ([0], True), ([1], True), ([0, 1], False)):
+            ranges = [range(at * len(line), (at + 1) * len(line)) for at in spans]
+            node = SimpleNamespace(log_text=lambda: line * 2, logged_without_disk=ranges, tables_corrupted=0)
+            self.assertEqual(has_unexplained_corruption(node), unexplained, spans)
 
 
 if __name__ == "__main__":
