@@ -6,11 +6,11 @@ import random
 import subprocess
 import sys
 import unittest
+from types import SimpleNamespace
 
 import wire
 from cluster import Cluster, wait_until
 from harness.all_features import rebuilds
-from harness.all_features.rebuilds import has_unexplained_corruption
 from nemesis import _damage, _tables
 
 # Prints the error number of each read of 10 bytes.
@@ -122,7 +122,7 @@ class Findings(unittest.TestCase):
         for spans, unexplained in (([], True), ([0], True), ([1], True), ([0, 1], False)):
             ranges = [range(at * len(line), (at + 1) * len(line)) for at in spans]
             node = SimpleNamespace(log_text=lambda: line * 2, logged_without_disk=ranges, tables_corrupted=0)
-            self.assertEqual(has_unexplained_corruption(node), unexplained, spans)
+            self.assertEqual(rebuilds.has_unexplained_corruption(node), unexplained, spans)
 
 
 if __name__ == "__main__":
