@@ -507,6 +507,11 @@ class AsyncCalls {
         auto executor = boost::asio::get_associated_executor(handler, own);
         if constexpr (std::is_same_v<decltype(executor), executor_type>) {
           if (executor == own) return static_cast<void>(std::move(handler)(std::move(result)));
+        } else if constexpr (std::is_same_v<decltype(executor), boost::asio::any_io_executor>) {
+          // Coroutines use this type. This dispatch runs at once, so it needs no moves.
+          if (own.running_in_this_thread() && executor == boost::asio::any_io_executor(own)) {
+            return boost::asio::dispatch(own, [&] { std::move(handler)(std::move(result)); });
+          }
         }
         boost::asio::dispatch(executor, WithResult(handler, result));
       };
