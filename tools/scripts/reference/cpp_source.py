@@ -48,7 +48,7 @@ def constant(path: str, name: str) -> int:
     found = re.search(rf"[\w>] {name}(?: = ([^;]+)|\{{([^}}]+)\}});", read(path))
     if not found:
         raise SourceError(f"{path} no longer defines {name}: update tools/scripts/reference/limits.py")
-    expression = re.sub(r"std::\w+\{(\d+)\}", r"\1", found[1] or found[2]).replace("'", "")
+    expression = re.sub(r"std::[\w:]+[{(](\d+)[})]", r"\1", found[1] or found[2]).replace("'", "")
     try:
         return evaluate(ast.parse(expression, mode="eval").body)
     except (SyntaxError, ValueError):

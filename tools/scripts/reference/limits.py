@@ -10,7 +10,7 @@ SERVICE = "src/server/protocol/service_limits.h"
 SCAN = "src/server/service/scan_handler.cc"
 HTTP = "src/server/http/http_limits.h"
 HTTP2 = "src/server/http2/http2_limits.h"
-LANES = "src/http_api/sharing/lanes.h"
+READER_PACE = "src/server/net/reader_pace.h"
 CLOSES = "The connection closes"
 
 
@@ -33,6 +33,10 @@ def microseconds(number: int) -> str:
 
 def seconds(number: int) -> str:
     return microseconds(number * 1_000_000)
+
+
+def rate(microseconds_per_byte: int) -> str:
+    return f"{1000 // microseconds_per_byte} kB/s"
 
 
 class Limit(NamedTuple):
@@ -82,16 +86,6 @@ SECTIONS = {
         Limit("Staleness bound of a read", WIRE, "kMaxAgeUs", microseconds, "`INVALID`"),
         Limit("Steps in an SLA", "client/types/level.cc", "kMaxRungs", count, "`INVALID`"),
         Limit("Time that a node works on one attempt", SERVICE, "max_deadline", microseconds, "`DEADLINE`"),
-        Limit(
-            "Time that a node works on a backup request", SERVICE, "max_snapshot_deadline", microseconds, "`DEADLINE`"
-        ),
-        Limit(
-            "Backup chunks in progress on a node, unless for administrators",
-            "src/server/service/snapshot_handler.cc",
-            "kMaxPendingChunks",
-            count,
-            "`OVERLOADED`",
-        ),
         Limit("Longest interval of expected backups", WIRE, "kMaxBackupAgeUs", microseconds, "`INVALID`"),
         Limit("Global prefixes", WIRE, "kMaxGlobalPrefixes", count, "`TOO_MANY`"),
         Limit("Shortest wait of a global write", WIRE, "kMinGlobalWaitUs", microseconds, "`INVALID`"),
@@ -145,13 +139,6 @@ SECTIONS = {
             "kMaxElectionValueBytes",
             size,
             "`TOO_LARGE`",
-        ),
-        Limit(
-            "Remembered tokens of cancelled opening writes",
-            "storage/state/commands/sessions/opening_tokens.h",
-            "kMaxCancelledTokens",
-            count,
-            "The oldest is forgotten",
         ),
         Limit("Unacknowledged writes of a session", WIRE, "kMaxSessionPending", count, "`OVERLOADED`"),
         Limit(
@@ -210,40 +197,20 @@ SECTIONS = {
         ),
         Limit("Unread replies of a connection", SERVICE, "pause_output_bytes", size, "The node stops reading requests"),
         Limit("Time that such a connection may leave replies unread", SERVICE, "stalled_timeout", microseconds, CLOSES),
+        Limit(
+            "Slowest reading of replies while [memory](server.md#memory-for-clients) is scarce, on any port",
+            READER_PACE,
+            "kCreditPerByte",
+            rate,
+            CLOSES,
+        ),
+        Limit("Longest pause of a steady reader at such times", READER_PACE, "kMaxCredit", seconds, CLOSES),
         Limit("Time to complete the handshake, including TLS", SERVICE, "hello_timeout", microseconds, CLOSES),
         Limit("Time without progress on an incomplete frame", SERVICE, "partial_frame_timeout", microseconds, CLOSES),
         Limit("Open scans of a connection", SERVICE, "max_cursors", count, "Further scans wait, and then `TOO_MANY`"),
-        Limit(
-            "Reads that wait for the disk",
-            "src/server/reads/read_scheduler.h",
-            "kMaxWaiting",
-            count,
-            "`OVERLOADED`, except for users with few of them",
-        ),
         Limit("Separator of a scan", WIRE, "kMaxSeparatorBytes", size, "`TOO_LARGE`"),
         Limit("Idle time of a scan", SERVICE, "cursor_idle", microseconds, "`CURSOR_EXPIRED`"),
         Limit("Watches", "src/server/service/watch_handler.cc", "kMaxWatches", count, "`TOO_MANY`"),
-        Limit(
-            "Watches that a connection may have despite that limit",
-            "src/server/service/watch_handler.cc",
-            "kWatchesDespiteLimit",
-            count,
-            "`TOO_MANY`",
-        ),
-        Limit(
-            "Writes in the log that are not yet applied (at most 1/16 of `--memory`)",
-            "raft/options.h",
-            "max_backlog_bytes",
-            size,
-            "`OVERLOADED`",
-        ),
-        Limit(
-            "Unacknowledged writes of a session that exceeds its share of `--memory`",
-            "src/server/protocol/session_memory.h",
-            "kGuaranteedSessionWindow",
-            count,
-            "`OVERLOADED`. The limit is 1 if its user holds an eighth of the memory for sessions",
-        ),
     ],
     "HTTP, per node": [
         Limit(
@@ -274,13 +241,6 @@ SECTIONS = {
             seconds,
             CLOSES,
         ),
-        Limit(
-            "Requests and expected replies of one kind in flight",
-            LANES,
-            "kLaneBytes",
-            size,
-            "Requests take turns, or status 503",
-        ),
         Limit("Values in a JSON body", "src/http_api/parsing/json_body.cc", "kMaxJsonValues", count, "Status 400"),
         Limit("Header size", HTTP, "kHttpMaxHeaderBytes", size, "Status 413"),
         Limit("Body size", WIRE, "kMaxClientFrameBytes", size, "Status 413"),
@@ -297,13 +257,6 @@ SECTIONS = {
             "kMaxLongScans",
             count,
             "A stalled one ends. Otherwise further ones wait, and then get status 429",
-        ),
-        Limit(
-            "Requests that wait for `/cluster`",
-            "src/server/http/overview_feed.h",
-            "kMaxWaitingViewers",
-            count,
-            "Status 503",
         ),
         Limit("Time between two requests", HTTP, "kHttpIdleTimeout", seconds, CLOSES),
         Limit(
@@ -341,13 +294,6 @@ SECTIONS = {
             count,
             "`DENIED` for the rest of the minute",
         ),
-        Limit(
-            "Passwords that wait to be hashed, per node",
-            "src/server/auth/password_checker.h",
-            "kMaxQueuedPasswords",
-            count,
-            "`OVERLOADED` for the host and user with the most attempts",
-        ),
         Limit("Roles of a user, and prefix grants of a role", WIRE, "kMaxAccessNames", count, "`TOO_LARGE`"),
         Limit("Key and range grants of a role", WIRE, "kMaxRangeGrants", count, "`TOO_LARGE`"),
         Limit("Cost of a bcrypt hash", "src/etcd_access/bcrypt.h", "kMaxBcryptCost", count, "`INVALID`"),
@@ -360,13 +306,6 @@ SECTIONS = {
             "kMaxBcryptPasswordBytes",
             size,
             "`INVALID_ARGUMENT`",
-        ),
-        Limit(
-            "Waiting changes of users and roles",
-            "src/etcd_api/auth/policy_editor.h",
-            "kMaxQueuedEdits",
-            count,
-            "`RESOURCE_EXHAUSTED`",
         ),
         Limit(
             "Connections (`--max-etcd-connections`)",
@@ -405,9 +344,6 @@ SECTIONS = {
             "`RESOURCE_EXHAUSTED`",
         ),
         Limit("Body of a JSON request", HTTP2, "kHttp2MaxBodyBytes", size, "Status 413"),
-        Limit("Requests and expected responses of one kind in flight", LANES, "kLaneBytes", size, "Calls take turns"),
-        Limit("Reads of one connection", LANES, "kConnectionBytes", size, "Its further calls wait"),
-        Limit("Its writes", LANES, "kConnectionWriteBytes", size, "The same"),
         Limit("Time to send a request message or body", HTTP, "kHttpTransferTimeout", seconds, "The call fails"),
         Limit("Time in which a socket accepts no output", HTTP, "kHttpTransferTimeout", seconds, CLOSES),
         Limit(
@@ -434,32 +370,11 @@ SECTIONS = {
             size,
             "A shorter page with a `limit`, and otherwise `RESOURCE_EXHAUSTED`. Also above half of the memory for clients",
         ),
-        Limit(
-            "Attempts at a read that compactions overtake",
-            "src/etcd_api/kv/reads.cc",
-            "kMaxReadAttempts",
-            count,
-            "`UNAVAILABLE`",
-        ),
     ],
     "JSON and leases of the etcd API": [
         Limit("Levels of a JSON request", "src/etcd_api/gateway/json_reader.h", "kMaxJsonDepth", count, "Status 400"),
         Limit("Body of a JSON stream", "src/etcd_api/gateway/gateway.cc", "kMaxStreamBodyBytes", size, "Status 400"),
         Limit("Requests in that body", "src/etcd_api/gateway/gateway.cc", "kMaxStreamRequests", count, "Status 400"),
-        Limit(
-            "Unsent lines of a JSON stream",
-            "src/etcd_api/gateway/json_call.h",
-            "kMaxQueuedLineBytes",
-            size,
-            "Further responses wait",
-        ),
-        Limit(
-            "Keep-alives in progress, at 1 KiB each",
-            "src/etcd_api/lease/keep_alive.h",
-            "kKeepAliveMemoryBytes",
-            size,
-            "Further requests wait",
-        ),
     ],
     "Snapshots and hashes of the etcd API, per node": [
         Limit(
@@ -479,13 +394,6 @@ SECTIONS = {
             "kSnapshotPartTimeout",
             seconds,
             "`ABORTED`",
-        ),
-        Limit(
-            "etcd snapshot that is sorted in memory",
-            "src/etcd_api/snapshot/snapshot_file.h",
-            "kRunBytes",
-            size,
-            "It uses a temporary file",
         ),
         Limit(
             "Space that this file leaves free, besides `--min-free-bytes`",
@@ -516,20 +424,6 @@ SECTIONS = {
             "kMaxWatchKeyBytes",
             size,
             "The creation is refused",
-        ),
-        Limit(
-            "Watches that a user or connection may have despite these limits",
-            "src/etcd_api/watch/registry.h",
-            "kReservedWatches",
-            count,
-            "The creation is refused",
-        ),
-        Limit(
-            "Waiting requests of one stream",
-            "src/etcd_api/watch/stream.h",
-            "kMaxQueuedRequests",
-            count,
-            "Flow control stops the client",
         ),
         Limit(
             "Time in which a watch waits for memory",
