@@ -19,6 +19,8 @@ namespace {
 using std::chrono::seconds;
 using Step = FamilyReclaimer::Step;
 
+// A key range is normally compacted once a twelfth of it is deleted or a quarter is overwritten.
+// A busy disk waits for more garbage, to leave its time to clients. A full one cannot wait.
 constexpr ReclaimPolicy kBusy{.per_deleted = 4, .per_overwritten = 0, .min_garbage = 1 << 20};
 constexpr ReclaimPolicy kNormal{
     .per_deleted = 12, .per_overwritten = 4, .min_garbage = 256 << 10, .anticipates_reads = true};
