@@ -1,4 +1,4 @@
-"""The workload `all-features`: every feature at once, compared with a model. docs/internals/testing.md describes it.
+"""The workload `all-features`: every feature at once, compared with a model. README.md describes it.
 
     settings.py  what the workload changes in a plan; storage sizes by seed
     run.py       set-up, the clients' threads, and the final restart

@@ -1,4 +1,4 @@
-"""The workload `everyday`: an ordinary load without faults must succeed. docs/internals/testing.md describes it.
+"""The workload `everyday`: an ordinary load without faults must succeed. README.md describes it.
 
     scenario.py     the links, callers, sizes and deadlines that a seed chooses
     hidden.py       the writes whose cost is hidden in the stored data, and the scheduler's ceiling

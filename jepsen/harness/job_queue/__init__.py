@@ -1,4 +1,4 @@
-"""The workload `job-queue`: the recipes of the C++ library, used together. docs/internals/testing.md describes it.
+"""The workload `job-queue`: the recipes of the C++ library, used together. README.md describes it.
 
     settings.py        limits, and the schedule of faults
     run.py             the workers' user, and the process of the application (jepsen/workload/job_queue/)

@@ -1,4 +1,4 @@
-"""The workload `library`: what the C++ library tells its callers. docs/internals/testing.md lists the promises.
+"""The workload `library`: what the C++ library tells its callers. README.md lists the promises.
 
     run.py        the process of the application (jepsen/workload/library/)
     ledger.py     the versions that the cluster stored, and when clients first knew of them

@@ -1,4 +1,4 @@
-"""The workload `neighbours`: one user's legal requests must not harm other users. docs/internals/testing.md describes it.
+"""The workload `neighbours`: one user's legal requests must not harm other users. README.md describes it.
 
     settings.py          users, prefixes and limits, and the names of the bursts
     run.py               set-up, the clients' processes, and the samples of resident memory
