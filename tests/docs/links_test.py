@@ -89,7 +89,8 @@ class Manual(unittest.TestCase):
             for page in ROOT.glob("docs/**/*.md")
             if set(re.findall(r"(?<![\d.])0\.[1-9]\d*\.0\b|eature versions? \d", page.read_text("utf-8"))) - {current}
         }
-        self.assertEqual(named - {"benchmarks.md"}, {"upgrades.md"})
+        # Measurements and platform checks name the release that they ran on.
+        self.assertEqual(named - {"benchmarks.md", "platforms.md"}, {"upgrades.md"})
 
     def test_injected_broken_links_are_found(self):
         with tempfile.TemporaryDirectory() as directory:
