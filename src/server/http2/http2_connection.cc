@@ -13,6 +13,8 @@
 namespace quorate::server {
 namespace {
 
+// A connection's turn is at most one read and one write of these sizes, so busy connections share
+// the thread and responses leave in batches.
 constexpr std::size_t kHttp2ReadBytes = 32 << 10;
 constexpr std::size_t kHttp2WriteBytes = 128 << 10;
 

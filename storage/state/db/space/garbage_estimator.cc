@@ -20,6 +20,8 @@ namespace {
 
 using State = Sample::State;
 
+// Rechecks are this many times their duration apart, which bounds their share of a core. A database
+// with many files therefore notices its garbage later.
 constexpr int kRestPerRecheck = 20;
 constexpr std::size_t kMemtableSamples = 64;
 
