@@ -36,7 +36,9 @@ struct OpenSessionRequest {
   // For an opening write, which opens the session and executes its first transaction.
   std::string token{};             // empty: there is no opening write
   std::string opening_write{};     // an encoded wire::Command
+  std::string range_opening{};     // the same with a range transaction
   bool use_opening_write = false;  // instead of `command`, because the node supports it
+  bool use_range_opening = false;  // instead of both
   bool sent_opening_write = false;
 };
 
@@ -113,6 +115,7 @@ inline std::string_view BodyOf(const AnyRequest& request) {
   if (const auto* write = std::get_if<WriteRequest>(&request)) return write->command;
   if (const auto* get = std::get_if<GetRequest>(&request)) return get->key;
   if (const auto* open = std::get_if<OpenSessionRequest>(&request)) {
+    if (open->use_range_opening) return open->range_opening;
     return open->use_opening_write ? open->opening_write : open->command;
   }
   if (const auto* observe = std::get_if<ObserveRequest>(&request)) return observe->document;

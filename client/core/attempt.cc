@@ -85,6 +85,8 @@ void PrepareAttempt(Call& call, const Node& node, TimePoint now) {
   }
   if (auto* open = std::get_if<OpenSessionRequest>(&call.request)) {
     open->use_opening_write = !open->token.empty() && node.feature_version >= wire::kOpeningVersion;
+    open->use_range_opening =
+        open->use_opening_write && node.cluster_feature_version >= wire::kRangeOpeningVersion;
     open->sent_opening_write = open->sent_opening_write || open->use_opening_write;
   }
   if (call.continues_scan()) {

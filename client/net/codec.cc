@@ -265,6 +265,18 @@ bool TakeResult(const Call& call, wire::WriteResult& result, WriteReply& out) {
   return true;
 }
 
+// For a range transaction whose operations each name one key.
+void TakeKeyResults(wire::RangeTransactionResult& result, TransactionReply& out) {
+  out.succeeded = result.succeeded();
+  for (wire::RangeOperationResult& one : *result.mutable_results()) {
+    ChangeResult& change = out.results.emplace_back();
+    change.found = one.count() != 0;
+    if (one.items().empty()) continue;
+    change.value = std::move(*one.mutable_items(0)->mutable_value());
+    change.revision = one.items(0).mod_index();
+  }
+}
+
 std::optional<milliseconds> TtlOf(const wire::ReplyHeader& message) {
   if (!message.has_ttl_us()) return std::nullopt;
   return std::chrono::floor<milliseconds>(microseconds(message.ttl_us()));
@@ -296,12 +308,17 @@ bool Codec::Take(const Call& call, const wire::Frame& frame, TransactionReply& o
   return true;
 }
 
-// Only the result of a plain OpenSession has a TTL.
+// Only the result of a plain OpenSession has a TTL. A retry receives the first attempt's result, so
+// the reply shows which kind of transaction was executed.
 bool Codec::Take(const Call& call, const wire::Frame& frame, OpenedSession& out) const {
   if (!std::get<OpenSessionRequest>(call.request).use_opening_write) return true;
   wire::WriteResult result;
   if (!ParseBody(frame, result)) return false;
-  return result.ttl_us() != 0 || Take(call, frame, out.first_write.emplace());
+  if (result.ttl_us() != 0) return true;
+  TransactionReply& first = out.first_write.emplace();
+  if (!Take(call, frame, first)) return false;
+  if (result.has_range_transaction()) TakeKeyResults(*result.mutable_range_transaction(), first);
+  return true;
 }
 
 bool Codec::Take(const Call& call, const wire::Frame& frame, DeleteRangeReply& out) const {

@@ -233,6 +233,7 @@ std::optional<Breakage> ConnectionPool::OnHello(Connection& connection,
   if (node == nullptr) return std::nullopt;
   node->id = hello.node_id();
   node->feature_version = hello.feature_version();
+  node->cluster_feature_version = hello.cluster_feature_version();
   node->former = false;
   node->dial_failures = 0;
   node->dial_timeouts = 0;
@@ -294,7 +295,12 @@ void ConnectionPool::OnReady(Connection& connection) {
 
 // A node that was bootstrapping at its handshake may belong to another cluster.
 void ConnectionPool::OnMemberNotice(const wire::HelloReply& notice) {
-  if (cluster_id_ != 0 && notice.cluster_id() == cluster_id_) nodes_.Update(MembershipOf(notice));
+  if (cluster_id_ == 0 || notice.cluster_id() != cluster_id_) return;
+  for (const auto& node : nodes_.nodes()) {
+    if (node->id != notice.node_id()) continue;
+    node->cluster_feature_version = notice.cluster_feature_version();
+  }
+  nodes_.Update(MembershipOf(notice));
 }
 
 bool ConnectionPool::OnReply(Connection& connection, Call& call, const wire::Frame& frame) {

@@ -30,6 +30,7 @@ struct Node {
   bool founding = false;                   // when it was greeted, it did not know its cluster yet
   Breakage trouble{.code = ErrorCode::kCannotConnect, .text = {}};  // the last; empty text: none
   std::uint32_t feature_version = 0;  // from its last handshake; 0: below 9, or not known
+  std::uint32_t cluster_feature_version = 0;  // from its last handshake or notice; 0: not known
   bool learned = false;               // another node gave this address, and not the application
   bool former = false;                // the member was removed, or has another address now
   std::chrono::microseconds watch_age{0};  // of its data in its last reply to a watch

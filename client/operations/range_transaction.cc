@@ -3,6 +3,7 @@
 #include "quorate/range_transaction.h"
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <utility>
 #include <variant>
@@ -131,6 +132,15 @@ void NoteAttachedKeys(const Session& session, const wire::RangeTransaction& tran
 }
 
 }  // namespace
+
+std::optional<std::string> EncodeRangeTransaction(const RangeTransaction& transaction) {
+  wire::Command command;
+  if (!FillRangeTransaction(*command.mutable_range_transaction(), transaction, 1)) {
+    return std::nullopt;
+  }
+  return command.SerializeAsString();
+}
+
 }  // namespace internal
 
 Compare::operator RangeCompare() const {

@@ -76,12 +76,13 @@ internal::CallPtr AsyncCalls::MakeCloseSession(const Session& session, const Cal
 
 namespace internal {
 
-void AddOpeningWrite(Call& call, const Transaction& first) {
+void AddOpeningWrite(Call& call, const Transaction& first, const RangeTransaction& preferred) {
   auto* open = std::get_if<OpenSessionRequest>(&call.request);
   if (open == nullptr) return;  // the call is invalid
   // The caller gets the error when it sends the transaction by itself.
   std::optional<std::string> encoded = EncodeSessionTransaction(first);
-  if (!encoded) return;
+  std::optional<std::string> with_ranges = EncodeRangeTransaction(preferred);
+  if (!encoded || !with_ranges) return;
   open->token = NewOpeningToken();
   wire::Command command;
   wire::Opening& opening = *command.mutable_opening();
@@ -89,8 +90,9 @@ void AddOpeningWrite(Call& call, const Transaction& first) {
       static_cast<std::uint64_t>(std::chrono::microseconds(open->options.ttl).count()));
   opening.set_token(open->token);
   opening.set_or_open_only(true);
-  open->opening_write = *std::move(encoded);
-  static_cast<void>(command.AppendToString(&open->opening_write));  // fields may come in any order
+  const std::string suffix = command.SerializeAsString();  // fields may come in any order
+  open->opening_write = *std::move(encoded) + suffix;
+  open->range_opening = *std::move(with_ranges) + suffix;
   open->use_opening_write = true;
 }
 

@@ -10,8 +10,9 @@
 namespace quorate::internal {
 
 // Makes a call from MakeOpenSession() execute `first` as the session's first write, if the cluster
-// supports that. The call's handler takes an OpenedSession.
-void AddOpeningWrite(Call& call, const Transaction& first);
+// supports that. A cluster that also accepts a range transaction there receives `preferred`, whose
+// operations must each name one key. The call's handler takes an OpenedSession.
+void AddOpeningWrite(Call& call, const Transaction& first, const RangeTransaction& preferred);
 
 CallPtr MakeKeepSessionCall(const std::shared_ptr<SessionState>& session);
 // A keep-alive that lets the cluster drop the results of `received`.

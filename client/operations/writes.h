@@ -39,5 +39,7 @@ CallPtr NewHistoryVersionWrite(const Operation& operation, std::string_view feat
 // Returns the wire::Command of a transaction that runs in a session, or nullopt if the transaction
 // is invalid or too large.
 std::optional<std::string> EncodeSessionTransaction(const Transaction& transaction);
+// Returns nullopt if the transaction cannot be encoded. The leader checks its size.
+std::optional<std::string> EncodeRangeTransaction(const RangeTransaction& transaction);
 
 }  // namespace quorate::internal

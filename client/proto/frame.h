@@ -35,6 +35,7 @@ inline constexpr std::uint32_t kHistoryVersion = 11;  // also range transactions
 inline constexpr std::uint32_t kRangeUpdatesVersion = 13;  // also CompareAndSet.keep_ttl
 inline constexpr std::uint32_t kIdempotencyVersion = 17;
 inline constexpr std::uint32_t kReceivedResultsVersion = 20;
+inline constexpr std::uint32_t kRangeOpeningVersion = 22;  // of the cluster
 inline constexpr std::size_t kFrameHeaderBytes = 20;  // up to and including the header length
 
 // The values are on the wire: never renumber. A reply has its request's type and id.

@@ -31,7 +31,12 @@ Change PutAttached(std::string key, std::string_view value) {
 
 }  // namespace
 
-Compare NoWaiters(std::string_view lock) {
+// Tickets consist of hexadecimal digits, so they sort before the `last` key.
+RangeCompare NoWaiters(std::string_view lock) {
+  return RangeCompare::Missing(Range{.first = WaiterPrefix(lock), .last = LastWaiterKey(lock)});
+}
+
+Compare NoLastWaiter(std::string_view lock) {
   return Compare::Missing(LastWaiterKey(lock));
 }
 

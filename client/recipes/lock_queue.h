@@ -6,9 +6,11 @@
 //   a log index, so the keys are in order of arrival.
 // - A key that is not attached, such as an imported copy, belongs to no waiter and is ignored.
 // - A waiter watches only its two neighbours. The first waiter also watches the lock key.
-// - A transaction cannot test whether a range is empty, so newcomers test the `last` key. It is
-//   attached to the session of the last waiter. When that waiter leaves, its predecessor sees that
-//   and writes the key again. An orderly departure covers this moment with a key that has a TTL.
+// - A newcomer takes the lock only if the range of the waiters' keys is empty.
+// - The `last` key tells a new waiter its predecessor. It is attached to the session of the last
+//   waiter. When that waiter leaves, its predecessor sees that and writes the key again. An orderly
+//   departure covers this moment with a key that has a TTL.
+// - Newcomers that cannot test a range, because they or their cluster are older, test that key.
 #pragma once
 
 #include <cstdint>
@@ -16,13 +18,17 @@
 #include <string_view>
 #include <vector>
 
+#include "quorate/range_transaction.h"
 #include "quorate/read.h"
 #include "quorate/write.h"
 
 namespace quorate::internal {
 
 // A condition that is true if no client waits for the lock.
-Compare NoWaiters(std::string_view lock);
+RangeCompare NoWaiters(std::string_view lock);
+// The same for a plain transaction. It is also true between the expiry of the last waiter's session
+// and the moment when its predecessor notices that.
+Compare NoLastWaiter(std::string_view lock);
 
 class LockQueue {
  public:

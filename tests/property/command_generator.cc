@@ -108,7 +108,10 @@ wire::Command CommandGenerator::Command() {
     FillOperation(command);
     if (OneIn(3)) AddSession(command);
   }
-  if (OneIn(command.has_transaction() && !command.has_session() ? 3 : 200)) AddOpening(command);
+  const std::uint64_t opens = command.has_transaction()         ? 3
+                              : command.has_range_transaction() ? 8
+                                                                : 200;
+  if (OneIn(command.has_session() ? 200 : opens)) AddOpening(command);
   if (OneIn(2)) command.set_stamp_us(OneIn(20) ? 1 : model_.clock_us() + Below(kSecondUs / 10));
   if (OneIn(3)) AddAllowance(command);
   if (OneIn(8)) AddIdempotencyKey(command);

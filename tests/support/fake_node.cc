@@ -145,6 +145,7 @@ void FakeSession::AnswerHello(const wire::Frame& frame) {
   hello.set_cluster_id(settings.cluster_id);
   hello.set_node_id(settings.id);
   hello.set_feature_version(settings.feature_version);
+  hello.set_cluster_feature_version(settings.cluster_feature_version);
   hello.set_scan_version(settings.scan_version);
   hello.set_answers_pings(settings.confirmation_us != 0);
   if (settings.confirmation_us != 0) hello.set_confirmation_us(settings.confirmation_us);

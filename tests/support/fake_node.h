@@ -49,6 +49,7 @@ class FakeNode {
     std::uint64_t in_flight_bytes = 0;
     std::uint16_t port = 0;  // 0: any that is free
     std::uint32_t feature_version = 0;
+    std::uint32_t cluster_feature_version = 0;
     std::uint64_t confirmation_us = 0;  // not 0: it is reported, and pings go to the script
     std::chrono::milliseconds hello_delay{0};
     std::uint32_t scan_version = 0;

@@ -46,15 +46,20 @@ void AddSingleWrite(const Message& message, bool is_conditional, WriteCall& writ
   }
 }
 
+template <typename AnyTransaction>
+const char* NameOfTransaction(const AnyTransaction& transaction) {
+  const bool attaches = transaction.then_size() > 0 && transaction.then(0).put().attach();
+  return attaches && transaction.compare_size() > 0 ? "lock" : "txn";
+}
+
 void AddTransaction(const wire::Transaction& transaction, WriteCall& write) {
   const bool is_conditional = transaction.compare_size() > 0;
   for (const wire::Operation& one : transaction.then()) AddSingleWrite(one, is_conditional, write);
-  const bool attaches = transaction.then_size() > 0 && transaction.then(0).put().attach();
-  write.text.operation = attaches && is_conditional ? "lock" : "txn";
+  write.text.operation = NameOfTransaction(transaction);
 }
 
 void AddRangeTransaction(const wire::RangeTransaction& transaction, WriteCall& write) {
-  write.text.operation = "txn";
+  write.text.operation = NameOfTransaction(transaction);
   for (const wire::RangeOperation& one : transaction.then()) {
     if (one.has_put()) AddExpiry(one.put(), transaction.compare_size() > 0, write);
     if (!write.text.key.empty()) continue;

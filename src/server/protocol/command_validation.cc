@@ -270,7 +270,7 @@ Validation<wire::Error> ValidateOpeningToken(std::string_view token) {
 }
 
 Validation<wire::Error> ValidateOpening(const Command& command) {
-  if (!command.has_transaction() || command.has_session()) {
+  if (!(command.has_transaction() || command.has_range_transaction()) || command.has_session()) {
     return Invalid("`opening` requires a transaction, and cannot be combined with `session`");
   }
   if (auto valid = ValidateSessionTtl(command.opening().ttl_us()); !valid) return valid;
@@ -434,7 +434,8 @@ Validation<wire::Error> ValidateOperation(const Command& command, std::size_t en
     case Command::kUpdateBackups:
       return Validate(command.update_backups());
     case Command::kRangeTransaction:
-      if (!command.has_session() && storage::CountAttachingPuts(command.range_transaction()) > 0) {
+      if (!command.has_session() && !command.has_opening() &&
+          storage::CountAttachingPuts(command.range_transaction()) > 0) {
         return AttachWithoutSession();
       }
       return Validate(command.range_transaction());

@@ -27,6 +27,9 @@ bool HasInclusiveComparison(const Command& command) {
 // The checks are in descending order of their versions.
 RequiredFeature FeatureOfFields(const Command& command) {
   namespace feature = raft::feature;
+  if (command.has_opening() && command.has_range_transaction()) {
+    return {feature::kRangeOpenings, "an opening token with a range transaction"};
+  }
   if (command.change_access().has_basis()) return {feature::kMixedWrites, "the basis of a change"};
   if (command.has_idempotency()) return {feature::kIdempotencyKeys, "an idempotency key"};
   if (wire::GrantsBackup(command.change_access())) {

@@ -20,6 +20,7 @@ constexpr std::size_t kMaxClientNameBytes = 128;
 static_assert(wire::kReceivedResultsVersion == raft::feature::kMixedWrites);
 static_assert(wire::kGuardKeyVersion == raft::feature::kGuardedWrites);
 static_assert(wire::kOpeningVersion == raft::feature::kOpeningWrites);
+static_assert(wire::kRangeOpeningVersion == raft::feature::kRangeOpenings);
 static_assert(wire::kHistoryVersion == raft::feature::kHistory);
 
 std::optional<std::uint64_t> ConfirmationMicros(const Replica& replica) {
@@ -122,7 +123,9 @@ std::map<raft::NodeId, std::string> HelloHandler::MemberAddresses() const {
 
 std::optional<wire::HelloReply> HelloHandler::TakeMemberNotice() {
   auto members = MemberAddresses();
-  if (members == announced_) return std::nullopt;
+  const std::uint32_t feature_version = deps_.replica.core().configuration().feature_version;
+  if (members == announced_ && feature_version == announced_feature_version_) return std::nullopt;
+  announced_feature_version_ = feature_version;
   announced_ = std::move(members);
   wire::HelloReply notice;
   DescribeNode(notice);
@@ -133,6 +136,7 @@ void HelloHandler::DescribeMembers(wire::HelloReply& reply) const {
   reply.clear_member_ids();
   for (const auto& [id, address] : MemberAddresses()) reply.add_member_ids(id);
   reply.set_members_as_of(deps_.replica.core().commit());
+  reply.set_cluster_feature_version(deps_.replica.core().configuration().feature_version);
   reply.clear_members();
   for (const auto& [id, address] : deps_.addresses) {
     wire::Hint& member = *reply.add_members();

@@ -37,7 +37,8 @@ class HelloHandler {
   wire::HelloReply Handle(const wire::Frame& frame, Client& client, wire::HelloRequest& request);
   // Replaces the members in `reply` with the current ones.
   void DescribeMembers(wire::HelloReply& reply) const;
-  // Returns a notice if the members or their addresses have changed since the last call.
+  // Returns a notice if the members, their addresses or their common feature version have changed
+  // since the last call.
   std::optional<wire::HelloReply> TakeMemberNotice();
   wire::PingReply HandlePing() const;
 
@@ -50,6 +51,7 @@ class HelloHandler {
 
   const Deps deps_;
   std::map<raft::NodeId, std::string> announced_;
+  std::uint32_t announced_feature_version_ = 0;
 };
 
 }  // namespace quorate::server

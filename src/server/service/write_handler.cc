@@ -20,6 +20,7 @@
 #include "src/server/protocol/command_validation.h"
 #include "src/server/protocol/errors.h"
 #include "src/server/protocol/leader_validation.h"
+#include "src/server/protocol/required_feature.h"
 #include "src/server/protocol/session_memory.h"
 #include "src/server/protocol/write_errors.h"
 #include "src/server/reads/kept_views.h"
@@ -55,7 +56,7 @@ Validation<wire::Error> ValidateSessionCount(const storage::SessionStats& sessio
 // has allowed that. The client then sends the transaction itself, without a wasted round trip.
 bool ReduceToOpenSession(wire::Command& command, const raft::Raft& core) {
   if (!command.opening().or_open_only() ||
-      core.configuration().feature_version >= raft::feature::kOpeningWrites) {
+      core.configuration().feature_version >= RequiredFeatureOf(command).version) {
     return false;
   }
   const std::uint64_t ttl_us = command.opening().ttl_us();

@@ -399,11 +399,14 @@ Status ExecuteGuarded(const wire::Command& command, const MutationContext& conte
 
 // The transaction is seq 1 of the session that has the command's token. A retry finds that session,
 // and gets its cached response.
-Status ExecuteOpening(const wire::Command& command, MutationContext context, Sessions& sessions,
+Status ExecuteOpening(const wire::Command& command, MutationContext context, const Beside& beside,
                       const AccessPolicy* access, Applied& applied) {
+  Sessions& sessions = beside.sessions;
   const std::string& token = command.opening().token();
-  if (!command.has_transaction() || command.has_session() ||
-      token.size() != wire::kOpeningTokenBytes) {
+  const bool has_transaction =
+      command.has_transaction() ||
+      (command.has_range_transaction() && context.features.Has(raft::feature::kRangeOpenings));
+  if (!has_transaction || command.has_session() || token.size() != wire::kOpeningTokenBytes) {
     applied.outcome = Outcome::kRejected;
     return {};
   }
@@ -430,7 +433,7 @@ Status ExecuteOpening(const wire::Command& command, MutationContext context, Ses
   const Result<bool> admitted =
       sessions.Admit(first, context.features, share, context.keys, applied);
   if (!admitted) return Forward(admitted);
-  const auto execute = [&] { return ExecuteWrite(command, context, applied); };
+  const auto execute = [&] { return Dispatch(command, context, beside, access, applied); };
   if (*admitted) QUORATE_RETURN_IF_ERROR(RunOrDefer(context, applied, execute));
   if (applied.outcome != Outcome::kDone) {
     return sessions.Close(applied.index, context.NewStep(), context.keys);
@@ -453,7 +456,7 @@ Status ExecuteOnce(const wire::Command& command, const MutationContext& context,
     if (applied.outcome == Outcome::kDeferred) return {};
   }
   if (IsOpening(command, context.features)) {
-    return ExecuteOpening(command, context, sessions, access, applied);
+    return ExecuteOpening(command, context, beside, access, applied);
   }
   if (!command.has_session()) return ExecuteIfAllowed(command, context, beside, access, applied);
   if (IsSessionOperation(command) || command.has_expire()) {

@@ -28,6 +28,7 @@ constexpr std::uint32_t kIdempotencyVersion = 17;
 constexpr std::uint32_t kGlobalVersion = 18;
 constexpr std::uint32_t kMixedWritesVersion = 20;
 constexpr std::uint32_t kResultLimitVersion = 21;
+constexpr std::uint32_t kRangeOpeningVersion = 22;
 constexpr std::size_t kTokenBytes = 16;
 
 void Reject(Applied& answer, Outcome outcome, std::uint64_t have = 0) {
@@ -260,7 +261,9 @@ void StateModel::ExecuteInSession(const wire::Command& command, Applied& answer)
 // An opening write equals an OpenSession followed by seq 1, and is undone if either fails.
 void StateModel::ExecuteOpening(const wire::Command& command, Applied& answer) {
   const std::string& token = command.opening().token();
-  if (!command.has_transaction() || command.has_session() || token.size() != kTokenBytes) {
+  const bool opens = command.has_range_transaction() ? feature_version_ >= kRangeOpeningVersion
+                                                     : command.has_transaction();
+  if (!opens || command.has_session() || token.size() != kTokenBytes) {
     return Reject(answer, Outcome::kRejected);
   }
   if (std::ranges::count(cancelled_tokens_, token) > 0) {

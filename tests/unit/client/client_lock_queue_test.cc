@@ -80,6 +80,13 @@ class RealNode : public ::testing::Test {
     }
   }
 
+  bool AwaitRangeOpenings() {
+    return Eventually([this] {
+      const auto members = client_.ListMembers();
+      return members && members->feature_version >= wire::kRangeOpeningVersion;
+    });
+  }
+
   std::vector<Item> QueueKeys() {
     return client_.ScanAll(Range::Prefix(internal::WaiterPrefix(key_))).value().items;
   }
@@ -93,10 +100,7 @@ class RealNode : public ::testing::Test {
 };
 
 TEST_F(RealNode, AFreeLockCostsOneWrite) {
-  ASSERT_TRUE(Eventually([this] {
-    const auto members = client_.ListMembers();
-    return members && members->feature_version >= wire::kOpeningVersion;
-  }));
+  ASSERT_TRUE(AwaitRangeOpenings());
   calls_ = 0;
   int acquiring = 0;
   std::promise<void> done;
@@ -122,6 +126,24 @@ TEST_F(RealNode, WaitersAreServedInOrderAndNobodyOvertakesThem) {
     ExpectServedInOrder(waiters);
     EXPECT_TRUE(Eventually([&] { return QueueKeys().empty(); }));
   }
+}
+
+// The first waiter stands for a disconnected client, which does not write the `last` key again.
+TEST_F(RealNode, ANewcomerWaitsBehindAQueueWhoseLastWaiterHasExpired) {
+  ASSERT_TRUE(AwaitRangeOpenings());
+  const Session silent = client_.OpenSession({.ttl = kPatience}).value();
+  const Session expired = client_.OpenSession({.ttl = kPatience}).value();
+  for (const Session& session : {silent, expired}) {
+    const internal::LockQueue queue(key_, session.id());
+    ASSERT_TRUE(client_.Execute(queue.Join("waiter"), {.session = session}));
+  }
+  ASSERT_TRUE(client_.CloseSession(expired));
+  ASSERT_EQ(QueueKeys().size(), 1U);
+  const auto overtaking = client_.AcquireLock(key_, {.wait = 0ms});
+  ASSERT_FALSE(overtaking);
+  EXPECT_EQ(overtaking.error().code, ErrorCode::kCompareFailed);
+  ASSERT_TRUE(client_.CloseSession(silent));
+  EXPECT_TRUE(client_.AcquireLock(key_, {.wait = 0ms}));
 }
 
 TEST(LockQueue, AWaiterWatchesOnlyItsNeighbours) {

@@ -23,10 +23,12 @@ class OpeningWrite : public ::testing::Test {
   enum class Answer : std::uint8_t { kExecute, kOpenOnly, kDisconnect, kSilence, kDeny };
 
   // The node gives the answers to successive opening writes.
-  Options Start(std::uint32_t feature_version, std::vector<Answer> answers) {
+  Options Start(std::uint32_t feature_version, std::vector<Answer> answers,
+                std::uint32_t cluster_feature_version = 0) {
     answers_ = std::move(answers);
     node_.emplace(
-        testing::FakeNode::Settings{.feature_version = feature_version},
+        testing::FakeNode::Settings{.feature_version = feature_version,
+                                    .cluster_feature_version = cluster_feature_version},
         [this](FakeSession& session, const FakeRequest& request) { Serve(session, request); });
     return {.endpoints = {node_->address()}};
   }
@@ -73,6 +75,23 @@ TEST_F(OpeningWrite, TheHoldersWritesContinueTheSequence) {
   EXPECT_EQ(writes[1].session().seq(), 2U);
   EXPECT_EQ(writes[1].session().guard_key(), "lock");
   EXPECT_EQ(writes[2].close_session().id(), kOpenedAt);
+}
+
+TEST_F(OpeningWrite, AClusterWithoutRangeOpeningsStillGetsOneWrite) {
+  Client client(Start(22, {Answer::kExecute}, 21));
+  EXPECT_TRUE(client.AcquireLock("lock"));
+  const auto writes = Writes();
+  ASSERT_EQ(writes.size(), 2U);
+  EXPECT_TRUE(writes[0].has_transaction());
+}
+
+// The node answers as if an earlier attempt had executed the plain transaction.
+TEST_F(OpeningWrite, ARangeOpeningAcceptsTheResultOfAPlainOne) {
+  Client client(Start(22, {Answer::kExecute}, 22));
+  EXPECT_TRUE(client.AcquireLock("lock"));
+  const auto writes = Writes();
+  ASSERT_EQ(writes.size(), 2U);
+  EXPECT_TRUE(writes[0].has_range_transaction());
 }
 
 TEST_F(OpeningWrite, AnOldNodeGetsTwoWrites) {

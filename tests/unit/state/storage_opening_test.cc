@@ -45,6 +45,23 @@ TEST_F(OpeningTest, ARetryGetsTheSameSessionAfterARestart) {
   EXPECT_EQ(db_->sessions().open, 2);
 }
 
+TEST_F(OpeningTest, ARangeTransactionOpensASessionOnceAllMembersKnowThat) {
+  wire::Command command = Acquire(1);
+  wire::RangePut& put = *command.mutable_range_transaction()->add_then()->mutable_put();
+  put.set_key("lock");
+  put.set_attach(true);
+  SetFeatureVersion(raft::feature::kRangeOpenings - 1);
+  EXPECT_EQ(OutcomeOf(command), Outcome::kRejected);
+  EXPECT_EQ(db_->sessions().open, 0);
+  SetFeatureVersion(raft::feature::kRangeOpenings);
+  EXPECT_TRUE(ResultOf(Apply(command)).range_transaction().succeeded());
+  Restart();
+  EXPECT_TRUE(Apply(command).repeated);
+  EXPECT_FALSE(ResultOf(Apply(Acquire(2))).succeeded());
+  Apply(CloseToken(1));
+  EXPECT_TRUE(ResultOf(Apply(Acquire(3))).succeeded());
+}
+
 TEST_F(OpeningTest, AFailedTransactionLeavesNoSession) {
   SetFeatureVersion(raft::feature::kOpeningWrites);
   Apply(PutCommand("text", "x"));
