@@ -389,6 +389,7 @@ class Connection:
         self.cluster_id = first(fields, 3)
         self.incarnation = first(fields, 4)
         self.feature_version = first(fields, 9)
+        self.cluster_feature_version = first(fields, 15)
         if 1 in fields:
             refusal = parse_error(fields[1][-1])
             self.close()

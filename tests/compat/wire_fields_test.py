@@ -1,4 +1,4 @@
-"""The wire fields of feature versions 20 and 21. They are encoded by number, so that a schema change cannot hide a break."""
+"""The wire fields of feature versions 20 to 22. They are encoded by number, so that a schema change cannot hide a break."""
 
 import unittest
 
@@ -8,7 +8,8 @@ from harness.all_features.messages import access_basis
 from wire import Code
 
 ACCESS = 13  # a type of frame
-CHANGE_ACCESS = 17  # a field of Command
+CHANGE_ACCESS, OPENING, RANGE_TRANSACTION = 17, 20, 21  # fields of Command
+RESULT_TTL, RANGE_RESULT = 7, 8  # fields of WriteResult
 DEADLINE_MS = 30_000
 FULL = range(2, 7)  # The results of these seqs fill a session.
 
@@ -114,6 +115,27 @@ class Fields(unittest.TestCase):
         )
         self.assertEqual(after(first).code, Code.CURSOR_EXPIRED)
         self.assertEqual(wire.first(scan(*listing, (10, 1)).result, 5), b"d/b/")  # single_page and resume
+
+    def test_range_opening(self):
+        def acquire(token, or_open_only=0):
+            key = b"lock/%d" % self.session
+            missing = wire.encode((1, wire.encode((1, key), (2, key + b"~"))), (3, 0))
+            put = wire.encode((1, wire.encode((1, key), (9, 1))))
+            opening = wire.encode((1, 600_000_000), (2, b"%8d%8d" % (self.session, token)), (3, or_open_only))
+            return self.write(wire.encode((RANGE_TRANSACTION, wire.encode((1, missing), (2, put))), (OPENING, opening)))
+
+        if self.held:
+            self.assertEqual(acquire(1).code, Code.UNSUPPORTED)
+            self.assertEqual(wire.first(acquire(1, or_open_only=1).result, RESULT_TTL), 600_000_000)
+            return
+        replies = [acquire(token) for token in (1, 1, 2)]
+        self.assertEqual(
+            [(reply.repeated, wire.first(wire.decode(wire.first(reply.result, RANGE_RESULT)), 1)) for reply in replies],
+            [(False, 1), (True, 1), (False, 0)],
+        )
+
+    def test_the_handshake_names_the_feature_version_of_the_cluster(self):
+        self.assertEqual(self.connection.cluster_feature_version, 19 if self.held else self.connection.feature_version)
 
     def test_basis(self):
         def set_quota(name, quota, condition=b""):

@@ -169,7 +169,9 @@ def _range_updates(stock: Stock) -> Iterator[Request]:
 
 def _range_transaction(stock: Stock) -> Iterator[Request]:
     parts = own.RANGE_TRANSACTION_PARTS
-    yield range_write([{"read": {"range": bounds(MANY), "count_only": True}}])
+    count = [{"read": {"range": bounds(MANY), "count_only": True}}]
+    yield range_write(count)
+    yield write("range_transaction", {"then": count}, opening={"ttl_us": SECOND, "token": stock.value(16)})
     yield range_write([{"read": {"range": bounds(MANY), "sort_by": "VALUE", "descending": True, "limit": 1}}])
     yield range_write([{"read": {"range": bounds(BIG), "as_of": stock.index}}])
     yield range_write([], [{"range": bounds(JOBS), "count": 0}] * parts)
