@@ -16,8 +16,12 @@ constexpr std::uint64_t kSlotsInBucket = 8;
 constexpr std::uint64_t kFirstBuckets = 64;
 // More would overflow too often the buckets whose turn to be split has not come.
 constexpr std::uint64_t kUsualSlotsInBucket = 3;
-// What is longer costs copying, not searching, and would push out many others.
-constexpr std::uint64_t kLongestRecordBytes = 16 << 10;
+// A long record never evicts a short one, because it would take the place of hundreds of them.
+constexpr std::uint64_t kLongRecordWords = (16 << 10) / kWordBytes;
+constexpr std::uint64_t kShortRecordWords = (2 << 10) / kWordBytes;
+constexpr std::uint64_t kMaxCachedKeyBytes = 8 << 10;
+static_assert(kMaxCachedKeyBytes + RecordCache::kMaxValueBytes + 4 * kWordBytes <=
+              kLeastBytes / 4 * 3);
 
 // A slot: the low bits of the hash, enough to split buckets by, and where the record begins, plus
 // one: zero is an empty slot.
@@ -102,6 +106,25 @@ RecordCache::Region::Region(std::uint64_t bytes)
       words_(static_cast<Word*>(memory_.get())),
       size_(memory_ == nullptr ? 0 : bytes / kWordBytes) {}
 
+// The pointers are local, because the compiler would reload fields after each acquire load. The
+// hardware does not prefetch across pages.
+void RecordCache::Region::CopyTo(char* out, std::uint64_t at, std::uint64_t count) const {
+  constexpr std::uint64_t kLineWords = 8;
+  constexpr std::uint64_t kAheadWords = 16 * kLineWords;
+  Word* const from = words_ + at;
+  const auto copy = [from, out](std::uint64_t i) {
+    const Word word = std::atomic_ref<Word>(from[i]).load(std::memory_order_acquire);
+    std::memcpy(out + i * kWordBytes, &word, kWordBytes);
+  };
+  std::uint64_t done = 0;
+  for (; done + kAheadWords < count; done += kLineWords) {
+    Prefetch(from + done + kAheadWords);
+#pragma GCC unroll 8
+    for (std::uint64_t i = 0; i < kLineWords; ++i) copy(done + i);
+  }
+  for (; done < count; ++done) copy(done);
+}
+
 // A quarter for the table: enough for records of 64 bytes.
 RecordCache::RecordCache(std::uint64_t bytes)
     : records_(bytes < kLeastBytes ? 0 : bytes / 4 * 3 / kWordBytes * kWordBytes),
@@ -151,10 +174,7 @@ bool RecordCache::TryGet(std::string_view key, Word hash, std::string& value) co
   at += Header::kWords;
   if (!ForEachWord(key, [&](Word word) { return records_.Load(at++) == word; })) return false;
   value.resize(Words(header.value_bytes) * kWordBytes);
-  for (std::uint64_t i = 0; i < value.size(); i += kWordBytes) {
-    const Word word = records_.Load(at++);
-    std::memcpy(value.data() + i, &word, kWordBytes);
-  }
+  records_.CopyTo(value.data(), at, Words(header.value_bytes));
   value.resize(header.value_bytes);
   return true;
 }
@@ -173,7 +193,7 @@ std::uint64_t RecordCache::FindSlot(Word hash, std::uint64_t buckets) const {
 
 void RecordCache::Put(std::string_view key, std::string_view value) {
   Header header{std::hash<std::string_view>()(key), key.size(), value.size(), 0};
-  if (header.needed() * kWordBytes > kLongestRecordBytes) return Remove(key);
+  if (key.size() > kMaxCachedKeyBytes || value.size() > kMaxValueBytes) return Remove(key);
   if (KeepsNothing()) return;
   const Writing writing(writes_);
   const std::uint64_t slot = FindSlot(header.hash, buckets_.load(std::memory_order_relaxed));
@@ -186,9 +206,10 @@ void RecordCache::Put(std::string_view key, std::string_view value) {
     Forget(slot);
   }
   header.room = header.needed();
-  const std::uint64_t at = TakeRoom(header.room);
-  Write(at, header, key, value);
-  AddSlot(header.hash, at);
+  const std::optional<std::uint64_t> at = TakeRoom(header.room);
+  if (!at) return;
+  Write(*at, header, key, value);
+  AddSlot(header.hash, *at);
 }
 
 // The record keeps its place: keys that come and go, as those of locks do, would else fill all the
@@ -208,27 +229,49 @@ void RecordCache::Forget(std::uint64_t slot) {
   --used_slots_;
 }
 
-std::uint64_t RecordCache::TakeRoom(std::uint64_t words) {
-  if (next_ + words > records_.size()) {
-    while (oldest_ < end_) ForgetOldest();
-    end_ = next_;
-    next_ = oldest_ = 0;
+// A long record moves the short ones in its way to the new lap. Returns nullopt if that would copy
+// more than a quarter of its own size, because readers find nothing in the meantime.
+std::optional<std::uint64_t> RecordCache::TakeRoom(std::uint64_t words) {
+  for (std::uint64_t moved = 0; moved <= words / 4;) {
+    if (oldest_ >= end_ && next_ + words > records_.size()) {
+      end_ = next_;
+      next_ = oldest_ = 0;
+    }
+    if (oldest_ >= end_ || oldest_ >= next_ + words) {
+      next_ += words;
+      if (next_ > used_words_) used_words_.store(next_, std::memory_order_relaxed);
+      return next_ - words;
+    }
+    const Header header = Header::Load(records_, oldest_);
+    const std::optional<std::uint64_t> slot = SlotOfOldest(header.hash);
+    const bool is_short = header.key_bytes != Header::kNoKey && header.room < kShortRecordWords;
+    if (slot && is_short && words > kLongRecordWords) {
+      MoveOldest(header, *slot);
+      moved += header.room;
+    } else if (slot) {
+      Forget(*slot);
+    }
+    oldest_ += header.room;
   }
-  while (oldest_ < end_ && oldest_ < next_ + words) ForgetOldest();
-  const std::uint64_t at = next_;
-  next_ += words;
-  if (next_ > used_words_) used_words_.store(next_, std::memory_order_relaxed);
-  return at;
+  return std::nullopt;
 }
 
-void RecordCache::ForgetOldest() {
-  const Header header = Header::Load(records_, oldest_);
+std::optional<std::uint64_t> RecordCache::SlotOfOldest(Word hash) const {
   const std::uint64_t begin =
-      BucketOf(header.hash, buckets_.load(std::memory_order_relaxed)) * kSlotsInBucket;
+      BucketOf(hash, buckets_.load(std::memory_order_relaxed)) * kSlotsInBucket;
   for (std::uint64_t slot = begin; slot < begin + kSlotsInBucket; ++slot) {
-    if (slots_.Load(slot) == Slot(header.hash, oldest_)) Forget(slot);
+    if (slots_.Load(slot) == Slot(hash, oldest_)) return slot;
   }
-  oldest_ += header.room;
+  return std::nullopt;
+}
+
+// The two places may overlap, but the new one never lies behind the old one.
+void RecordCache::MoveOldest(const Header& header, std::uint64_t slot) {
+  for (std::uint64_t i = 0; i < header.needed(); ++i) {
+    records_.Store(next_ + i, records_.Load(oldest_ + i));
+  }
+  slots_.Store(slot, Slot(header.hash, next_));
+  next_ += header.room;
 }
 
 void RecordCache::AddSlot(Word hash, std::uint64_t at) {

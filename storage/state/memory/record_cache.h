@@ -4,6 +4,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -19,6 +20,9 @@ namespace quorate::storage {
 // another value than the last one put. Memory is taken as records come, and kept.
 class RecordCache {
  public:
+  // A user's value of 32 KiB and the head of its record. Longer ones would displace many others.
+  static constexpr std::size_t kMaxValueBytes = (32 << 10) + 64;
+
   // Uses at most `bytes` of memory; too few for anything useful (below 64 KiB): keeps nothing.
   explicit RecordCache(std::uint64_t bytes);
 
@@ -58,6 +62,8 @@ class RecordCache {
     void Store(std::uint64_t at, Word word) {
       std::atomic_ref<Word>(words_[at]).store(word, std::memory_order_release);
     }
+    // Like Load() for each of `count` words.
+    void CopyTo(char* out, std::uint64_t at, std::uint64_t count) const;
 
    private:
     HugePages memory_;
@@ -68,8 +74,9 @@ class RecordCache {
   bool KeepsNothing() const { return slots_.size() == 0 || records_.size() == 0; }
   bool TryGet(std::string_view key, Word hash, std::string& value) const;
   std::uint64_t FindSlot(Word hash, std::uint64_t buckets) const;
-  std::uint64_t TakeRoom(std::uint64_t words);
-  void ForgetOldest();
+  std::optional<std::uint64_t> TakeRoom(std::uint64_t words);
+  std::optional<std::uint64_t> SlotOfOldest(Word hash) const;
+  void MoveOldest(const Header& header, std::uint64_t slot);
   void Forget(std::uint64_t slot);
   void AddSlot(Word hash, std::uint64_t at);
   void Split();

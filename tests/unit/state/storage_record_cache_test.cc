@@ -2,6 +2,7 @@
 // writer.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <map>
 #include <random>
@@ -88,6 +89,42 @@ TEST(RecordCacheTest, WhatIsTooLargeIsNotKeptAndTheOldValueIsGone) {
   EXPECT_FALSE(cache.Get("key", value));
 }
 
+TEST(RecordCacheTest, TheLongestValueFitsBesideTheLongestKeyInTheSmallestCache) {
+  RecordCache cache(64 << 10);
+  const std::string key(4 << 10, 'k');
+  std::string longest(RecordCache::kMaxValueBytes, '\0');
+  std::ranges::generate(longest, std::minstd_rand());
+  std::string value;
+  cache.Put(key, longest);
+  ASSERT_TRUE(cache.Get(key, value));
+  EXPECT_TRUE(value == longest);
+  cache.Put(key, longest + 'x');
+  EXPECT_FALSE(cache.Get(key, value));
+}
+
+// The short records are few, so that no bucket overflows.
+TEST(RecordCacheTest, LongRecordsEvictEachOtherButNoShortOnes) {
+  RecordCache cache(1 << 20);
+  for (std::uint64_t i = 0; i < 20; ++i) cache.Put(Key(i), Key(i) + std::string(500, 's'));
+  for (std::uint64_t i = 100; i < 1'000; ++i) cache.Put(Key(i), std::string(17'000 + 9 * i, 'l'));
+  std::string value;
+  for (std::uint64_t i = 0; i < 20; ++i) {
+    ASSERT_TRUE(cache.Get(Key(i), value)) << i;
+    EXPECT_EQ(value, Key(i) + std::string(500, 's'));
+  }
+  std::size_t recent = 0;
+  for (std::uint64_t i = 980; i < 1'000; ++i) recent += cache.Get(Key(i), value) ? 1 : 0;
+  EXPECT_GE(recent, 17U);
+  EXPECT_FALSE(cache.Get(Key(100), value));
+}
+
+TEST(RecordCacheTest, RecordsOfAllLengthsStayIntactWhileShortOnesMove) {
+  for (const std::uint64_t bytes : {64 << 10, 1 << 20}) {
+    RecordCache cache(bytes);
+    EXPECT_GT(CompareWithMap(cache, 100, 34'000, 20'000), 0U);
+  }
+}
+
 // 10 MB of them: kept, each at a place of its own, they would push out the first.
 TEST(RecordCacheTest, KeysThatComeAndGoTakeNoMoreRoom) {
   RecordCache cache(1 << 20);
@@ -146,6 +183,7 @@ TEST(RecordCacheTest, ReadersBesideTheWriterSeeWholeValuesOfTheirKey) {
     const std::string word = key + "/" + std::to_string(version) + " ";
     std::string value;
     for (std::uint64_t i = random() % 50; i < 50; ++i) value += word;
+    while (version % 64 == 0 && value.size() < 20'000) value += word;  // moves short records
     if (random() % 10 == 0) {
       cache.Remove(key);
     } else {
