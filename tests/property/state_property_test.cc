@@ -71,13 +71,12 @@ bool SameRecord(const storage::Record& record, const ModelRecord& expected) {
 }
 
 // A view may expire during flushes, and is then not checked.
-void CheckScan(const StateMachine& state, const Timeline& timeline, std::size_t page_items) {
-  const auto view = state.View();
-  const raft::Index at = view->at().index;
+void CheckView(const storage::StateView& view, const Timeline& timeline, std::size_t page_items) {
+  const raft::Index at = view.at().index;
   const Keys& keys = timeline.steps[at].keys;
   auto expected = keys.begin();
   for (std::optional<std::string> next = ""; next;) {
-    auto page = view->Scan(*next, "", page_items, 1 << 20, /*count_only=*/false);
+    auto page = view.Scan(*next, "", page_items, 1 << 20, /*count_only=*/false);
     if (!page && page.error().code == storage::ErrorCode::kExpired) return;
     ASSERT_TRUE(page) << page.error().message;
     for (const auto& item : page->items) {
@@ -89,6 +88,10 @@ void CheckScan(const StateMachine& state, const Timeline& timeline, std::size_t 
     next = std::move(page->next);
   }
   ASSERT_TRUE(expected == keys.end()) << "scan differs from the model at index " << at;
+}
+
+void CheckScan(const StateMachine& state, const Timeline& timeline, std::size_t page_items) {
+  CheckView(*state.View(), timeline, page_items);
 }
 
 void CheckGet(const StateMachine& state, const Timeline& timeline, const std::string& key) {
@@ -328,11 +331,13 @@ class Scenario {
     verify.set_user("*");
     Append({timeline_.steps.back().entry.term, timeline_.last() + 1, raft::EntryKind::kCommand,
             Bytes::Copy(verify.SerializeAsString())});
+    const auto earlier = large_.state().View();  // the record cache gets ahead of it
     {
       const std::jthread other([this, seed = random_()] { large_.CatchUp(timeline_, seed); });
       small_.CatchUp(timeline_, random_());
     }
     if (testing::Test::HasFailure()) return;
+    CheckView(*earlier, timeline_, 1000);
     for (Instance* instance : {&small_, &large_}) {
       CheckScan(instance->state(), timeline_, 1000);
       CheckSessionsAndUsers(instance->state(), model_);

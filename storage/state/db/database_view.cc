@@ -34,8 +34,10 @@ const Memtable::Version* FindInLayers(const MemtableLayers::Stack& stack, Family
 
 DatabaseView::DatabaseView(std::shared_ptr<const Engine> engine,
                            std::shared_ptr<MemtableLayers> layers,
-                           MemtableLayers::Lifetime lifetime)
+                           MemtableLayers::Lifetime lifetime,
+                           std::shared_ptr<const RecordCache> cache)
     : engine_(std::move(engine)),
+      cache_(std::move(cache)),
       view_(
           std::move(layers),
           [this] {
@@ -49,6 +51,11 @@ DatabaseView::DatabaseView(std::shared_ptr<const Engine> engine,
 Status DatabaseView::ForEach(std::string_view first, std::string_view last,
                              const Visitor& visit) const {
   return Visit(first, last, Caching::kFill, /*with_values=*/true, visit);
+}
+
+Status DatabaseView::ForEachUncached(std::string_view first, std::string_view last,
+                                     const Visitor& visit) const {
+  return Visit(first, last, Caching::kBypass, /*with_values=*/true, visit);
 }
 
 Status DatabaseView::ForEachHead(std::string_view first, std::string_view last, Caching caching,
@@ -67,6 +74,7 @@ Status DatabaseView::Visit(std::string_view first, std::string_view last, Cachin
     read.readahead_size = kScanReadaheadBytes;
   }
   MergedCursor cursor(std::move(*stack), *engine_, Family::kRecords, read, first, last);
+  if (caching == Caching::kFill) cursor.UseCache(cache_.get());
   std::size_t bytes = 0;
   for (; cursor.Valid(); cursor.Next()) {
     std::string_view value = with_values ? cursor.stored() : cursor.outline().start;
@@ -83,8 +91,10 @@ Result<std::unique_ptr<Cursor>> DatabaseView::NewCursor(Family family, std::stri
                                                         std::string_view last) const {
   std::optional<MemtableLayers::Stack> stack = view_.stack();
   if (!stack) return FailExpired();
-  return std::make_unique<MergedCursor>(std::move(*stack), *engine_, family, read_options_, first,
-                                        last);
+  auto cursor = std::make_unique<MergedCursor>(std::move(*stack), *engine_, family, read_options_,
+                                               first, last);
+  if (family == Family::kRecords) cursor->UseCache(cache_.get());
+  return cursor;
 }
 
 Result<std::optional<Record>> DatabaseView::Get(std::string_view key) const {

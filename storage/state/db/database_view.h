@@ -14,6 +14,7 @@
 #include "storage/state/db/engine.h"
 #include "storage/state/db/memtable_layers.h"
 #include "storage/state/db/merged_cursor.h"
+#include "storage/state/memory/record_cache.h"
 #include "storage/state/state_machine.h"
 
 namespace quorate::storage {
@@ -21,8 +22,10 @@ namespace quorate::storage {
 // Thread-safe. Reads fail with kExpired once the view has lost its layers.
 class DatabaseView final : public StateView {
  public:
+  // Scans take separate values from `cache`. A view that must notice corruption has none.
   DatabaseView(std::shared_ptr<const Engine> engine, std::shared_ptr<MemtableLayers> layers,
-               MemtableLayers::Lifetime lifetime = MemtableLayers::Lifetime::kScan);
+               MemtableLayers::Lifetime lifetime = MemtableLayers::Lifetime::kScan,
+               std::shared_ptr<const RecordCache> cache = nullptr);
 
   raft::Position at() const override { return view_.at(); }
   Result<std::optional<Record>> Get(std::string_view key) const override;
@@ -35,9 +38,11 @@ class DatabaseView final : public StateView {
                  const Visitor& visit) const override;
   Status ForEachHead(std::string_view first, std::string_view last, Caching caching,
                      const Visitor& visit) const override;
+  // Like ForEach(), but it bypasses the record cache and does not fill the block cache.
+  Status ForEachUncached(std::string_view first, std::string_view last, const Visitor& visit) const;
   // Returns nullopt if the read needs the disk and this thread must not wait (env/page_cache.h).
   Result<std::optional<ReadOutcome>> TryGet(std::string_view key) const;
-  // A cursor for reading much data once: it bypasses the block cache. It must not outlive the view.
+  // A cursor for reading much data once: it bypasses the caches. It must not outlive the view.
   Result<std::unique_ptr<MergedCursor>> NewBulkCursor(Family family, std::string_view first,
                                                       std::string_view last) const;
   // The two sources of the view. The stack is nullopt once the view has expired.
@@ -51,6 +56,7 @@ class DatabaseView final : public StateView {
                const Visitor& visit) const;
 
   const std::shared_ptr<const Engine> engine_;
+  const std::shared_ptr<const RecordCache> cache_;
   SharedSnapshot snapshot_;
   rocksdb::ReadOptions read_options_;
   const MemtableLayers::View view_;

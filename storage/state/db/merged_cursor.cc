@@ -257,7 +257,7 @@ void MergedCursor::SetStored(std::string_view stored) {
 
 // A command counts sizes before it looks at the error, and must count the same on every replica.
 std::string_view MergedCursor::Resolve(const ValueReference& reference) const {
-  if (!resolved_.empty()) return resolved_;
+  if (!resolved_.empty() || ResolveFromCache(reference)) return resolved_;
   const bool cached = caches_values_ && reference.value_bytes < kTableBlockBytes;
   const rocksdb::ReadOptions read = cached ? rocksdb::ReadOptions() : CachedReadOptions();
   value_status_ = window_.Read(
@@ -265,6 +265,13 @@ std::string_view MergedCursor::Resolve(const ValueReference& reference) const {
       [&] { return engine_.values->Resolve(family_, key_, reference, read, resolved_); });
   if (!value_status_.ok()) resolved_.assign(outline().bytes, '\0');
   return resolved_;
+}
+
+// The cached record may be older or newer than the cursor's. Equal heads have equal mod_indexes,
+// and only the last value that an entry writes to a key ever reaches the cache or the disk.
+bool MergedCursor::ResolveFromCache(const ValueReference& reference) const {
+  return cache_ != nullptr && cache_->Get(key_, resolved_) &&
+         resolved_.starts_with(reference.prefix) && resolved_.size() == outline().bytes;
 }
 
 // A second cursor finds the values, because this one cannot move back.
@@ -276,7 +283,8 @@ std::size_t MergedCursor::LoadNextValues(std::size_t count) const {
   ValueBatch batch(family_, count);
   for (MergedCursor ahead(stack_, engine_, family_, read, key_, last_);
        ahead.Valid() && !batch.full(); ahead.Next()) {
-    batch.Add(ahead.key_, ahead.stored_.size(), ahead.reference_);
+    const bool cached = cache_ != nullptr && cache_->MayHave(ahead.key_);
+    batch.Add(ahead.key_, ahead.stored_.size(), cached ? std::nullopt : ahead.reference_);
   }
   return batch.Load(*engine_.values);
 }

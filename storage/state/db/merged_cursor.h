@@ -17,6 +17,7 @@
 #include "storage/state/db/limited_iterator.h"
 #include "storage/state/db/memtable_layers.h"
 #include "storage/state/env/overlapped_reads.h"
+#include "storage/state/memory/record_cache.h"
 
 namespace quorate::storage {
 
@@ -88,6 +89,9 @@ class MergedCursor final : public Cursor {
   Status status() const override;
   // Set if stored() would read a separate value.
   const std::optional<ValueReference>& reference() const { return reference_; }
+  // Lets a cursor over records take separate values from `cache` instead of the disk. The cache may
+  // be null. Otherwise it must belong to the same database, and outlive the cursor.
+  void UseCache(const RecordCache* cache) { cache_ = cache; }
 
  private:
   // The progress of one move through deleted rows.
@@ -112,6 +116,7 @@ class MergedCursor final : public Cursor {
   void StopAtRocksDbRecord(std::string_view name);
   void SetStored(std::string_view stored);
   std::string_view Resolve(const ValueReference& reference) const;
+  bool ResolveFromCache(const ValueReference& reference) const;
   std::size_t LoadNextValues(std::size_t count) const;
 
   const Engine& engine_;
@@ -121,6 +126,7 @@ class MergedCursor final : public Cursor {
   const MemtableLayers::Stack stack_;
   const std::string last_;
   SpareIterator* const spare_;
+  const RecordCache* cache_ = nullptr;
   std::vector<MemtableCursor> memtables_;  // newest first
   LimitedIterator rocksdb_;
   SlowRanges& slow_ranges_;

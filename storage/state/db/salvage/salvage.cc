@@ -29,7 +29,7 @@ bool AddSalvaged(std::string_view key, Record record, SalvagedPage& page) {
   return true;
 }
 
-Result<SalvagedPage> ScanIntactPage(const StateView& view, std::string_view first,
+Result<SalvagedPage> ScanIntactPage(const DatabaseView& view, std::string_view first,
                                     std::string_view last) {
   const SkipLimit limit(kMaxSalvageSkips);
   const std::optional<std::string>& stop = limit.stop(Family::kRecords);
@@ -39,7 +39,7 @@ Result<SalvagedPage> ScanIntactPage(const StateView& view, std::string_view firs
     if (!AddSalvaged(key, {head, std::string(value)}, page)) page.next = key;
     return !page.next;
   };
-  QUORATE_RETURN_IF_ERROR(view.ForEach(first, last, add));
+  QUORATE_RETURN_IF_ERROR(view.ForEachUncached(first, last, add));
   if (!page.next) page.next = stop;
   return page;
 }
@@ -101,9 +101,9 @@ Result<SalvagedPage> LookUpSurveyed(const StateView& view, KeySurvey& survey) {
 
 Result<SalvagedPage> SalvagePage(const StateView& view, std::string_view first,
                                  std::string_view last) {
-  Result<SalvagedPage> scanned = ScanIntactPage(view, first, last);
-  if (scanned) return scanned;
   const auto& database = dynamic_cast<const DatabaseView&>(view);
+  Result<SalvagedPage> scanned = ScanIntactPage(database, first, last);
+  if (scanned) return scanned;
   database.corruption().Note(scanned.error());
   const std::optional<MemtableLayers::Stack> stack = database.stack();
   if (!stack) return Fail(ErrorCode::kExpired, "the view has expired, because writes continued");
