@@ -36,6 +36,7 @@ class Fault:
     nodes: list = field(default_factory=list)
     detail: str = ""
     missed: bool = False  # its moment has not come, so it has injected nothing
+    fields: dict = field(default_factory=dict)  # further fields of its line in the history
 
 
 class Nemesis:

@@ -113,7 +113,7 @@ class Runner:
         self._active.append(active)
         try:
             fault = active.fault = nemesis.start(self.cluster, self.cluster.network, random.Random(event.seed), event.until - event.at)
-            record |= {"detail": fault.detail, "since": self._now_us()}
+            record |= {"detail": fault.detail, "since": self._now_us(), **fault.fields}
             self.say(f"{event.name}: {fault.detail}")
             # What began late, since it waited for a leader, lasts as long all the same; but not into the next one of its kind.
             following = [other.at for other in pending if REGISTRY[other.name].of == nemesis.of

@@ -30,11 +30,15 @@ class CutClients(Nemesis):
     def begin(self) -> Fault:
         leader = self.leader().id
         hits_site = self.network.sites and self.random.random() < self.SITE_SHARE
-        detail = self.cut_site(leader) if hits_site else self.cut_all(leader)
-        return Fault(sorted(self.cluster.nodes), detail)  # Clients cannot work without the leader.
+        everyone = sorted(self.cluster.nodes)  # Clients cannot work without the leader.
+        if not hits_site:
+            return Fault(everyone, self.cut_all(leader))
+        names = self.network.sites.names
+        site = self.random.choice(names)
+        return Fault(everyone, self.cut_site(site, leader), fields={"site": names.index(site), "sites": len(names)})
 
-    def cut_site(self, leader: int) -> str:
-        site, everyone = self.random.choice(self.network.sites.names), sorted(self.cluster.nodes)
+    def cut_site(self, site: str, leader: int) -> str:
+        everyone = sorted(self.cluster.nodes)
         nodes = self.random.choice(([leader], everyone, everyone))
         state, verb = self.random.choice(
             (

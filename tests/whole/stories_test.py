@@ -59,8 +59,14 @@ class Stories(SimulationTest):
         words = "test --simulate -w watch --network virtual --rate 40 --seed 1 --faults cut-clients@1-14/15 --time 17"
         out, _ = self.harness(words, VALID)
         history = list(map(json.loads, (out / "history.jsonl").read_text().splitlines()))
-        self.assertRegex(
-            next(line["detail"] for line in history if "fault" in line), "at site . are cut from node 1, 2, 3"
+        cut = next(line for line in history if "fault" in line)
+        self.assertRegex(cut["detail"], "at site . are cut from node 1, 2, 3")
+        follows = [line for line in history if line.get("f") == "follow" and 3e6 < line["returned"] < 13e6]
+        watchers = {line["client"] for line in follows}
+        self.assertEqual(
+            watchers - {line["client"] for line in follows if line["result"]},
+            {client for client in watchers if client % cut["sites"] == cut["site"]},
+            "the checker derives a watcher's site from its number",
         )
         self.assertLessEqual({"ok", "fail"}, {line["type"] for line in history if 3e6 < line.get("returned", 0) < 13e6})
 

@@ -286,6 +286,12 @@ class Line {
         return ReadTime(json_, fault_.since);
       case Tag("until"):
         return ReadTime(json_, fault_.until);
+      case Tag("site"):
+        return is_fault_ ? Small(json_, fault_.site) : json_.Skip();
+      case Tag("sites"):
+        if (!is_fault_) return json_.Skip();
+        if (!Small(json_, fault_.sites)) return false;
+        return fault_.sites > 0 || json_.Fail("a number above 0 as \"sites\"");
       case Tag("voters"):  // follows "nodes" and replaces it, because only voters form a majority
       case Tag("nodes"):
         return json_.Peek() == '[' ? ReadNodes() : Small(json_, history_.nodes);

@@ -163,6 +163,9 @@ struct Fault {
   std::vector<std::uint32_t> nodes;
   std::string detail;
   Time since = 0;  // when it was in place, if that took a moment
+  // It cuts off the watchers whose client number modulo `sites` is `site`: by default, all.
+  std::uint32_t site = 0;
+  std::uint32_t sites = 1;
 };
 
 enum class Format : std::uint8_t { kQuorate, kEvents };

@@ -3,7 +3,8 @@
 // A `follow` operation records a watcher's position. It is a violation if an acknowledged change
 // is beyond that position, and a majority has since been healthy for the limit without a break.
 // A majority counts as healthy and reachable while no fault is active, and while other clients get
-// writes and strong reads served, unless a fault separates some clients from the cluster.
+// writes and strong reads served, unless `cut-clients` hits the watcher's site. A cut from the
+// leader alone counts too, because a watcher may need a strong read before it can continue.
 #include <algorithm>
 #include <cstdint>
 #include <set>
@@ -42,6 +43,7 @@ class Liveness {
     if (follows.empty()) return;
     const Timed timed(findings_, kLiveness);
     FindChanges();
+    FindCuts();
     FindServedPeriods();
     for (const Position at : follows) CheckPosition(at);
     CheckerResult& row = findings_.Row(kLiveness);
@@ -77,10 +79,11 @@ class Liveness {
     }
   }
 
-  bool WereClientsCut(Time from, Time to) const {
-    return std::ranges::any_of(history_.faults, [&](const Fault& fault) {
-      return fault.name == "cut-clients" && fault.at <= to && from <= fault.until;
-    });
+  void FindCuts() {
+    for (const Fault& fault : history_.faults) {
+      if (fault.name == "cut-clients") cuts_.push_back(&fault);
+    }
+    std::ranges::sort(cuts_, {}, &Fault::at);
   }
 
   // Keeps only the periods that are long enough to matter.
@@ -91,8 +94,7 @@ class Liveness {
       const bool strong = op.is_read() && op.level == Level::kStrong &&
                           op.on_unmet != OnUnmet::kServe && !op.is_local_read();
       if (!op.ok() || !(strong || IsAnsweredWrite(op))) continue;
-      if (periods.empty() || op.returned - periods.back().to > kLongestServiceGap ||
-          WereClientsCut(periods.back().to, op.returned)) {
+      if (periods.empty() || op.returned - periods.back().to > kLongestServiceGap) {
         periods.push_back({op.returned, op.returned});
       }
       periods.back().to = op.returned;
@@ -101,10 +103,21 @@ class Liveness {
     served_ = std::move(periods);
   }
 
-  bool WasHealthyLongEnough(Time from, Time to) const {
+  // Whether a part of the period exceeds the limit without a cut of this watcher.
+  bool WasConnectedLongEnough(std::int64_t client, Period period) const {
+    for (const Fault* cut : cuts_) {
+      if (client % cut->sites != cut->site) continue;
+      if (cut->at > period.to || cut->at - period.from > kCatchUpLimit) break;
+      period.from = std::max(period.from, cut->until);
+    }
+    return period.to - period.from > kCatchUpLimit;
+  }
+
+  bool WasHealthyLongEnough(std::int64_t client, Time from, Time to) const {
     return calm_.Covers(to - kCatchUpLimit, to) ||
-           std::any_of(served_.begin(), served_.end(), [&](const Period& period) {
-             return std::min(to, period.to) - std::max(from, period.from) > kCatchUpLimit;
+           std::ranges::any_of(served_, [&](const Period& period) {
+             return WasConnectedLongEnough(client,
+                                           {std::max(from, period.from), std::min(to, period.to)});
            });
   }
 
@@ -117,7 +130,8 @@ class Liveness {
     const Operation& change = Op(missing->first);
     const Time lag = op.returned - change.returned;
     longest_lag_ = std::max(longest_lag_, lag);
-    if (lag <= kCatchUpLimit || !WasHealthyLongEnough(change.returned, op.returned)) return;
+    if (lag <= kCatchUpLimit) return;
+    if (!WasHealthyLongEnough(op.client, change.returned, op.returned)) return;
     if (!reported_.emplace(op.client, ShownIndex(op)).second) return;
     findings_.Violated(kLiveness, {at, missing->first}, [&] {
       return "the watcher of client " + std::to_string(op.client) + " was still at index " +
@@ -133,6 +147,7 @@ class Liveness {
   Findings& findings_;
   const Calm calm_;
   std::vector<WatchedChange> changes_;  // by index
+  std::vector<const Fault*> cuts_;      // by start
   std::vector<Period> served_;
   std::set<std::pair<std::int64_t, std::uint64_t>> reported_;  // watchers and their positions
   Time longest_lag_ = 0;

@@ -27,6 +27,13 @@ class Followed : public HistoryBuilder {
     }
     return *this;
   }
+  // `site` holds further JSON members and starts with a comma.
+  Followed& Cut(int first, int last, const std::string& site = "") {
+    Line(R"({"fault":"cut-clients","id":2,"nodes":[1,2,3],"at":)" +
+         std::to_string(first * kOneSecond) + R"(,"until":)" + std::to_string(last * kOneSecond) +
+         site + "}");
+    return *this;
+  }
   Followed& PartitionUntil(int second) {
     Line(R"({"fault":"halves","id":1,"at":0,"nodes":[1],"until":)" +
          std::to_string(second * kOneSecond) + "}");
@@ -47,6 +54,24 @@ TEST(Liveness, APartitionIsNoExcuseWhileOtherClientsAreServed) {
   ExpectValid(cut().Served(1, 8).Served(12, 20).StuckAt(25 * kOneSecond));
   ExpectValid(cut().Served(12, 25).StuckAt(22 * kOneSecond));
   ExpectViolation(cut().Served(12, 25).StuckAt(23 * kOneSecond), "liveness", "23.00 s after");
+}
+
+TEST(Liveness, ACutExcusesOnlyTheWatchersAtItsSite) {
+  // The watcher is client 2.
+  const auto stuck = [] { return Followed().StuckAt(25 * kOneSecond).Served(1, 25); };
+  ExpectValid(stuck().Cut(0, 30));
+  ExpectValid(stuck().Cut(0, 30, R"(,"site":0,"sites":2)"));
+  ExpectViolation(stuck().Cut(0, 30, R"(,"site":1,"sites":2)"), "liveness", "client 2");
+  ExpectViolation(stuck().Cut(0, 30, R"(,"site":0,"sites":3)"), "liveness", "client 2");
+}
+
+TEST(Liveness, ACutExcusesNoLongTimeBeforeOrAfterIt) {
+  const auto stuck = [] { return Followed().StuckAt(25 * kOneSecond).Served(1, 25); };
+  ExpectValid(stuck().Cut(10, 15));
+  ExpectValid(stuck().Cut(16, 17).Cut(5, 6));
+  ExpectViolation(stuck().Cut(11, 15), "liveness", "25.00 s after");
+  ExpectViolation(stuck().Cut(10, 14), "liveness", "25.00 s after");
+  ExpectViolation(stuck().Cut(17, 18).Cut(5, 6), "liveness", "25.00 s after");
 }
 
 TEST(Liveness, AStrandedWatcherIsFoundEvenIfAllClientsAreStranded) {
