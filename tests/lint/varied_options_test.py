@@ -43,7 +43,7 @@ VARIED = {
     "WatchOptions": {
         "watch.cc": "from previous quiet node",
         "forms/options.h": "request_id caller",
-        "library/watchers.cc": "max_age answer_at offset",
+        "library/watchers.cc": "max_age answer_at offset on_trouble",
         "library/holders.cc": "cancellation",
     },
     "MirrorOptions": {"library/watchers.cc": "quiet on_change max_age"},
@@ -61,7 +61,6 @@ EXCUSED = {
     "It is passed on to one write, as the option of the same name in WriteOptions": (
         "LockOptions.node ElectionOptions.node UpdateOptions.attach"
     ),
-    "It only reports ChangePage::trouble, which the watchers read from their pages": "WatchOptions.on_trouble",
     "It replaces the client's own choice of a cluster, which the faults with foreign nodes test": (
         "Options.cluster_id Options.is_cluster"
     ),

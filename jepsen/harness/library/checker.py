@@ -30,7 +30,7 @@ def _rules(health: Health | None) -> dict[str, Rules]:
         },
         "library-tokens": {kind: [reads.tokens] for kind in ("read", "write", "page", "hold")},
         "library-reads": {"read": [reads.freshness, reads.contents]},
-        "library-watches": {"page": [watches.changes, watches.age], "watch-error": [watches.failure]},
+        "library-watches": {"page": [watches.changes, watches.age, watches.trouble], "watch-error": [watches.failure]},
         "library-mirrors": {"copy": [reads.contents, watches.position, watches.age], "update": [watches.changes]},
         "library-holds": {
             "hold": [holds.acquisition, holds.loss, functools.partial(holds.renewal, health)],

@@ -1,5 +1,7 @@
 """The rules for watches and mirrors."""
 
+import itertools
+
 from harness.library.ledger import HISTORY_PREFIX, Json, Ledger, Problems, difference
 from harness.library.reads import CLOCK_RATE
 
@@ -31,6 +33,15 @@ def age(entry: Json, ledger: Ledger) -> Problems:
         )
     if "fresh_ms" in entry and entry["age"] > entry["fresh_ms"] * 1000 + ledger.stall:
         yield f"reported no trouble at an age of {entry['age'] // 1000} ms, with a max_age of {entry['fresh_ms']} ms"
+
+
+def trouble(page: Json, _: Ledger) -> Problems:
+    """on_trouble reports each change of the reason, and nothing else. A watch starts without trouble."""
+    reasons = ["", *page["reasons"]]
+    if reasons[-1] != page["trouble"]:
+        yield f"delivered a page with the trouble {page['trouble']!r}, but on_trouble last had {reasons[-1]!r}"
+    if repeated := [one for one, following in itertools.pairwise(reasons) if one == following]:
+        yield f"called on_trouble with {repeated[0]!r}, although the reason had not changed"
 
 
 def failure(end: Json, _: Ledger) -> Problems:

@@ -51,7 +51,9 @@ class Watcher {
       actor_.PauseUpTo(actor_.Millis({0, 100, 400}));  // so that pages hold several writes
       return continues() && actor_.chance.Of(0.8);
     };
+    options_.on_trouble = [this](const std::string& reason) { reasons_.push_back(reason); };
     while (continues()) {
+      reasons_.clear();
       const Result<Token> end = actor_.client.Watch(range_, each, options_);
       if (!end) {
         actor_.context.Record("watch-error", {{"call", "Watch"},
@@ -77,6 +79,7 @@ class Watcher {
     entry["changes"] = std::exchange(changes_, Json::array());
     if (page.age) entry["age"] = page.age->count();
     if (page.trouble.empty()) entry["fresh_ms"] = options_.max_age.count();
+    entry.update({{"trouble", page.trouble}, {"reasons", reasons_}});
     actor_.End("page", std::move(entry));
   }
 
@@ -84,7 +87,8 @@ class Watcher {
   const Range range_;
   WatchOptions options_;
   std::uint64_t recorded_;
-  Json changes_ = Json::array();  // after `recorded_`
+  Json changes_ = Json::array();      // after `recorded_`
+  std::vector<std::string> reasons_;  // that on_trouble has received in the current call
 };
 
 // The on_change of a mirror. Only a load, which it sees as an empty list, may skip changes.

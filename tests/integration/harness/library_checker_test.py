@@ -48,6 +48,8 @@ PAGE = {
     "changes": AFTER_5,
     "age": 2000,
     "fresh_ms": 2,
+    "trouble": "",
+    "reasons": [],
 }
 COMPACTED = {"f": "watch-error", "range": ["lib", ALL[1]], "error": "COMPACTED"}
 COPY = {"f": "copy", "range": ALL, "index": 5, "items": AT_5, "earlier": 5, "awaited": 5, "age": 0}
@@ -80,6 +82,8 @@ CORRECT = [
     SCAN | {"max_age": 0, "guarantees": True},
     SCAN | LATER | {"max_age": 1000},
     PAGE,
+    PAGE | {"reasons": ["stale", "unreachable", "", "stale"], "trouble": "stale"},
+    PAGE | {"reasons": ["unreachable", ""]},
     COMPACTED,
     COPY,
     HOLD,
@@ -135,6 +139,11 @@ BROKEN = {
         ("instead", PAGE | {"changes": [[*change[:3], None] for change in AFTER_5]}),
         ("claimed an age", PAGE | {"began": 14_000}),
         ("no trouble", PAGE | {"fresh_ms": 1}),
+        ("last had ''", PAGE | {"trouble": "stale"}),
+        ("last had 'stale'", PAGE | {"reasons": ["stale"]}),
+        ("last had 'stale'", PAGE | {"reasons": ["stale"], "trouble": "unreachable"}),
+        ("had not changed", PAGE | {"reasons": ["stale", "stale", ""]}),
+        ("had not changed", PAGE | {"reasons": [""]}),
         ("could have continued", COMPACTED | {"range": ALL}),
         ("could have continued", COMPACTED | {"error": "NO_LEADER"}),
     ],
