@@ -1,5 +1,8 @@
 """Finds databases that a node has discarded or found corrupt, although no fault had corrupted them."""
 
+import errno
+import os
+
 from cluster import Node
 
 SET_ASIDE = ("corrupt database set aside", "the database was damaged")  # Older releases log the second text.
@@ -8,6 +11,7 @@ FINDINGS = ("found corruption in the database", "a read error did not recur")
 AWAITS_SNAPSHOT = "another member's snapshot"
 INSTALLED = ("installed a snapshot", "finished a snapshot installation")
 JUDGED_FAULTS = ("read-glitch", "bad-sector", "bad-blocks")  # With these, every workload has this check.
+READ_ERROR = os.strerror(errno.EIO)  # The C library's text is the only form in which a finding has its error number.
 
 
 def count_rebuilds(log: str) -> int:
@@ -22,11 +26,21 @@ def count_rebuilds(log: str) -> int:
     return count + log.count(REPLACED)
 
 
+def unexplained_log(node: Node) -> str:
+    """A node takes EIO for corruption, so this omits the lines that report EIO while a fault fails its whole disk."""
+    kept, end = [], 0
+    for line in node.log_text().splitlines(keepends=True):
+        end += len(line)
+        if READ_ERROR not in line or not any(end - 1 in span for span in node.logged_without_disk):
+            kept.append(line)
+    return "".join(kept)
+
+
 def has_unexplained_rebuild(node: Node) -> bool:
     """Each injected table corruption explains one rebuild. A read that fails only once explains none.
 
     A snapshot from another member removes the discarded directory, so the log counts too."""
-    return max(count_rebuilds(node.log_text()), int((node.files / "damaged").exists())) > node.tables_corrupted
+    return max(count_rebuilds(unexplained_log(node)), int((node.files / "damaged").exists())) > node.tables_corrupted
 
 
 def has_unexplained_corruption(node: Node) -> bool:
@@ -35,8 +49,5 @@ def has_unexplained_corruption(node: Node) -> bool:
 
 
 def first_finding(node: Node) -> str:
-    """A node takes a failed read for corruption, so its findings do not count while a fault fails its whole disk."""
-    log = node.log_text()
-    for span in reversed(node.logged_without_disk):
-        log = log[: span.start] + "\n" + log[span.stop :]
-    return next((line[line.index(text) :] for line in log.splitlines() for text in FINDINGS if text in line), "")
+    lines = unexplained_log(node).splitlines()
+    return next((line[line.index(text) :] for line in lines for text in FINDINGS if text in line), "")

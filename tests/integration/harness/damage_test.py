@@ -6,6 +6,7 @@ import random
 import subprocess
 import sys
 import unittest
+from pathlib import Path
 from types import SimpleNamespace
 
 import wire
@@ -117,12 +118,24 @@ class Rebuilds(unittest.TestCase):
 
 
 class Findings(unittest.TestCase):
-    def test_a_failed_disk_explains_only_the_findings_of_its_own_time(self):
-        line = "found corruption in the database\n"
-        for spans, unexplained in (([], True), ([0], True), ([1], True), ([0, 1], False)):
-            ranges = [range(at * len(line), (at + 1) * len(line)) for at in spans]
-            node = SimpleNamespace(log_text=lambda: line * 2, logged_without_disk=ranges, tables_corrupted=0)
-            self.assertEqual(rebuilds.has_unexplained_corruption(node), unexplained, spans)
+    @staticmethod
+    def node(line, *without_disk):
+        """It has logged the line twice. `without_disk` numbers the lines that were logged while its disk failed."""
+        spans = [range(at * len(line), (at + 1) * len(line)) for at in without_disk]
+        return SimpleNamespace(
+            log_text=lambda: line * 2, logged_without_disk=spans, tables_corrupted=0, files=Path(os.devnull)
+        )
+
+    def test_a_failed_disk_explains_only_the_read_errors_of_its_own_time(self):
+        for finding in rebuilds.FINDINGS:
+            line = f"{finding}: while reading 1.sst: {os.strerror(errno.EIO)}\n"
+            for spans, unexplained in (([], True), ([0], True), ([1], True), ([0, 1], False)):
+                self.assertEqual(rebuilds.has_unexplained_corruption(self.node(line, *spans)), unexplained, spans)
+
+    def test_a_failed_disk_explains_no_other_finding_and_no_rebuild(self):
+        mismatch = f"{rebuilds.FINDINGS[0]}: block checksum mismatch"
+        self.assertEqual(rebuilds.first_finding(self.node(mismatch + "\n", 0, 1)), mismatch)
+        self.assertTrue(rebuilds.has_unexplained_rebuild(self.node(rebuilds.REPLACED + "\n", 0, 1)))
 
 
 if __name__ == "__main__":
