@@ -8,6 +8,9 @@ from typing import Any
 LOG_LINE = re.compile(r"\S+Z (?P<level>\w+) +node=\d+ term=\d+ (?P<message>.*)")
 MAX_ERROR = 400  # characters
 MAX_KEYS = 5
+# A program's own defects raise these. Other signals, such as SIGKILL and SIGTERM, come from the harness or the machine.
+CRASH_SIGNALS = (signal.SIGABRT, signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE, signal.SIGTRAP)
+SANITIZER_FINDING = re.compile(r"^(?:SUMMARY: \w+Sanitizer|\S+:\d+:\d+: runtime error): .*", re.MULTILINE)
 
 
 @dataclass(frozen=True)
@@ -31,6 +34,16 @@ def last_error(log: str) -> str:
         if not logged or logged["level"] == "error":
             return (logged["message"] if logged else line.strip())[:MAX_ERROR]
     return ""
+
+
+def crash(code: int | None, log: str) -> str:
+    """Describes a crash or a sanitizer's finding. Returns "" after any other end."""
+    if finding := SANITIZER_FINDING.search(log):
+        return f"failed a sanitizer's check (last error: {finding[0][:MAX_ERROR]})"
+    if code is None or -code not in CRASH_SIGNALS:
+        return ""
+    error = last_error(log)
+    return f"crashed with {signal.Signals(-code).name}" + (f" (last error: {error})" if error else "")
 
 
 def differing_replicas(report: dict[str, Any]) -> str:

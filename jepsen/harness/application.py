@@ -54,10 +54,8 @@ class Application:
         with contextlib.suppress(subprocess.TimeoutExpired):
             self._process.communicate(timeout=self._final_seconds)
         self._process.kill()
-        if code := self._process.wait():
-            complaint = self._log.read_text(errors="replace")[-2000:]
-            return [outcome.clients_row(self._program, code, complaint)]
-        return self.check(read_lines(self._journal))
+        failed = outcome.clients_rows(self._program, self._process.wait(), self._log.read_text(errors="replace"))
+        return failed or self.check(read_lines(self._journal))
 
     def settings(self) -> Json:
         raise NotImplementedError

@@ -4,11 +4,11 @@ import dataclasses
 import json
 import os
 import shlex
-import signal
 import subprocess
 import sys
 from pathlib import Path
 
+import failure_text
 import situations
 from harness import BUG, HarnessError, INVALID, Setting, UNKNOWN, USAGE, VALID
 from installation import LAUNCHER
@@ -19,6 +19,7 @@ from report.render import render
 
 LONGEST_FOR_EDN = 1 << 30  # bytes of history.jsonl; the conversion takes about as much memory
 LISTED = 5                 # violations of a counted_row() row
+LOG_TAIL = 2000            # characters of a failed client's output
 CODES = {True: VALID, False: INVALID, "unknown": UNKNOWN}         # of results.json
 WORDS = {VALID: "valid", INVALID: "INVALID", UNKNOWN: "unknown"}  # as quorate-check has them
 
@@ -84,10 +85,13 @@ def row(name, valid, detail, checked=1):
     return {"name": name, "valid": valid, "checked": checked, "took_ms": 0, "detail": detail}
 
 
-def clients_row(program: str, code: int | None, complaint: str) -> dict[str, object]:
-    """The row of a client program that failed. A crash is a violation, because its usual cause is the client library."""
-    crashed = code in (-signal.SIGABRT, -signal.SIGSEGV)
-    return row("clients", False if crashed else "unknown", f"{program} exited with {code}: {complaint}")
+def clients_rows(program: str, code: int | None, log: str, uses_library: bool = True) -> list[dict[str, object]]:
+    """One row if a client program failed. A crash is a violation if the client library may have caused it."""
+    tail = log.strip()[-LOG_TAIL:]
+    if uses_library and (crash := failure_text.crash(code, log)):
+        return [row("clients", False, f"{program} {crash}" + (f". Its output ended with:\n{tail}" if "\n" in tail else ""))]
+    ended = "did not finish" if code is None else f"exited with {code}"
+    return [] if code == 0 else [row("clients", "unknown", f"{program} {ended}: {tail}")]
 
 
 def counted_row(name, violations, checked, success):

@@ -309,16 +309,18 @@ def _nodes_row(plan, cluster, runner):
              for node in cluster for one in dict.fromkeys(node.exits)]
     ended += runner.ended + [f"node {node.id} exited with {node.last_exit()}" for node in cluster
                             if not node.running and not node.paused]
+    corrupt = []
     if any(name in rebuilds.JUDGED_FAULTS for name in plan.nemeses):
-        ended += [f"node {node.id} rebuilt its database without lasting damage" for node in cluster
-                  if rebuilds.has_unexplained_rebuild(node)]
+        corrupt = [f"node {node.id} rebuilt its database without lasting damage" for node in cluster
+                   if rebuilds.has_unexplained_rebuild(node)]
     elif plan.simulate:  # On real time, the disk or a user's own nemesis may have caused it.
-        ended += [f"node {node.id} found corruption that no fault had caused: {rebuilds.first_finding(node)}" for node in cluster
-                  if rebuilds.has_unexplained_corruption(node)]
+        corrupt = [f"node {node.id} found corruption that no fault had caused: {rebuilds.first_finding(node)}" for node in cluster
+                   if rebuilds.has_unexplained_corruption(node)]
     # On real time, a user's own nemesis may restore a backup, after which terms can repeat.
-    if plan.simulate and (shared := terms.with_several_leaders(node.log_text() for node in cluster.all_nodes)):
-        return outcome.row("nodes", False, "; ".join(shared + ended), plan.nodes) | {"causes": {"two-leaders": len(shared)}}
-    return outcome.row("nodes", not ended, "; ".join(ended) or "no unexpected exits", plan.nodes)
+    shared = terms.with_several_leaders(node.log_text() for node in cluster.all_nodes) if plan.simulate else []
+    causes = {cause: len(found) for cause, found in (("two-leaders", shared), ("nodes", ended), ("corruption", corrupt)) if found}
+    row = outcome.row("nodes", not causes, "; ".join(shared + ended + corrupt) or "no unexpected exits", plan.nodes)
+    return row | {"causes": causes} if causes else row
 
 
 def _findings(plan, cluster, runner, driver, code, recording):
@@ -330,8 +332,7 @@ def _findings(plan, cluster, runner, driver, code, recording):
         rows.append(outcome.row("verify", False, runner.divergences[0], plan.nodes))
     if runner.intrusions:
         rows.append(outcome.row("identity", False, runner.intrusions[0], plan.nodes))
-    if code != 0:
-        rows.append(outcome.clients_row("the clients", code, driver.complaint()))
+    rows += outcome.clients_rows("the clients", code, driver.complaint())
     if recording.error:
         rows.append(outcome.row("history", "unknown", f"the history is incomplete because a write failed: {recording.error}"))
     return rows

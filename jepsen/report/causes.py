@@ -78,7 +78,7 @@ CAUSES = {
     "library-writes": "A write of the library did not take effect as reported",
     "library-tokens": "The library returned a wrong token",
     "library-reads": "A read or scan of the library returned a wrong or stale state",
-    "library-watches": "A watch of the library misreported changes or their age",
+    "library-watches": "A watch of the library misreported changes, their age or trouble",
     "library-mirrors": "A mirror misreported its contents, position or age",
     "library-holds": "The library misreported a lock, a leader, a session or a lease",
     "library-ends": "The library left a wait, a release or a callback unfinished",
@@ -92,6 +92,7 @@ CAUSES = {
     "identity": "A member accepted a node of another cluster",
     "two-leaders": "Two nodes were leaders of the same term",
     "nodes": "A node exited unexpectedly",
+    "corruption": "A node found corruption that no fault had caused",
     "clients": "A client program crashed",
     "answered": "The executed writes differ from the answered ones",
     "copies": "A follower received the same entries repeatedly",
@@ -171,7 +172,8 @@ def evidence(results: Json, violations: list[Json], cause: str) -> str:
     details = [
         as_text(row.get("detail") or "")
         for row in objects(results, "checkers")
-        if row.get("name") == cause or isinstance(row.get("causes"), dict) and cause in row["causes"]
+        if row.get("valid") != "unknown"
+        and (row.get("name") == cause or isinstance(row.get("causes"), dict) and cause in row["causes"])
     ]
     return next(iter(sentences + details), "") or "no details were recorded"
 

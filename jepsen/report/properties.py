@@ -163,6 +163,10 @@ OTHERS = (
         "No node is ready while its writes fail, or unready while it serves",
     ),
     Property("Replica convergence", "verify", "members", "All members hold the same state at the end"),
+    Property(
+        "Node integrity", "nodes", "nodes", "No node exits or finds corruption on its own, or shares a leader's term"
+    ),
+    Property("Final reads", "read-back", "keys", "Every node serves the keys after the last fault"),
     Property("Separation of clusters", "identity", "members", "No member accepts a node of another cluster"),
     # The workload all-features.
     Property(
@@ -249,7 +253,7 @@ OTHERS = (
         "Watches of the library",
         "library-watches",
         "pages",
-        "A watch delivers each change once and in order, and states a true age",
+        "A watch delivers each change once and in order, and reports its age and trouble truly",
     ),
     Property(
         "Mirrors of the library",

@@ -51,8 +51,9 @@ class RecipeRun:
     def judge(self) -> Json:
         """After finish(), when the main history has all faults."""
         name = f"{self._workload}-recipe"
-        if (code := self._driver.process.returncode) != 0:
-            return outcome.row(name, "unknown", f"quorate-workload exited with {code}: {self._driver.complaint()}", 0)
+        program = f"quorate-workload ({self._workload})"
+        if failed := outcome.clients_rows(program, self._driver.process.returncode, self._driver.complaint()):
+            return failed[0]
         with open(self._main_history, encoding="utf-8") as lines, open(self._history, "a", encoding="utf-8") as history:
             history.writelines(line for line in lines if line.startswith('{"fault":'))
         results_path = self._history.with_suffix(".results.json")

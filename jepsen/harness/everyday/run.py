@@ -121,13 +121,11 @@ class Run:
         if self._scenario.crowd:
             self._count_executions(self._scenario.crowd)
         return checker.check(read_lines(self._journal.path), self._scenario.deadline) + [
-            outcome.row(
-                "clients",
-                "unknown",
-                f"the {log.stem} callers did not finish: {log.read_text(errors='replace')[-2000:]}",
-            )
+            row
             for log, process in self._processes.items()
-            if process.returncode != 0
+            for row in outcome.clients_rows(
+                f"the {log.stem} callers", process.returncode, log.read_text(errors="replace"), log.stem == NATIVE
+            )
         ]
 
     def _await_feature_version(self) -> int:

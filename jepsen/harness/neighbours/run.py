@@ -333,12 +333,12 @@ class Run:
         """Once all faults are healed. Returns rows of results.json."""
         self._starter.join()
         self._journal.emit({"f": "stop", "who": "harness", "at": self._recording.now_us()})
-        failed = ["neighbour"] if self._processes["neighbour"].poll() else []
+        failed = self._failure_of("neighbour", self._processes["neighbour"].poll() or 0)
         self._processes["neighbour"].kill()
         for name in ("bystander", "etcd_bystander"):
             with contextlib.suppress(subprocess.TimeoutExpired):
                 self._processes[name].communicate(timeout=TIMEOUT)
-            failed += [name] * (self._processes[name].returncode != 0)
+            failed += self._failure_of(name, self._processes[name].returncode)
         self._stop_samplers()
         journal = read_lines(self._journal.path)
         health = Health(read_lines(self._recording.path), round(self._plan.recovery * SECOND))
@@ -354,12 +354,11 @@ class Run:
                     "detail": burst["detail"],
                 }
             )
-        return checker.Checker(journal, health, self._limits()).rows() + [
-            outcome.row(
-                "clients", "unknown", f"{name} failed: {self._log_of(name).read_text(errors='replace')[-2000:]}"
-            )
-            for name in failed
-        ]
+        return checker.Checker(journal, health, self._limits()).rows() + failed
+
+    def _failure_of(self, name: str, code: int | None) -> list[Json]:
+        log = self._log_of(name).read_text(errors="replace")
+        return outcome.clients_rows(f"the {name}", code, log, uses_library=name == "bystander")
 
 
 def _peak_bytes(pid: int) -> int:

@@ -9,9 +9,12 @@ from unittest import mock
 import failure_text
 import nemesis
 from cluster import Cluster, ClusterError
-from harness import plan, terms, test
+from harness import outcome, plan, terms, test
+from harness.all_features.recipes import RecipeRun
 from harness.differences import Comparison
 from harness.etcd.mvcc import model
+from harness.everyday import run as everyday
+from harness.neighbours import run as neighbours
 from nemesis import _hook, _story
 
 
@@ -98,14 +101,50 @@ class Causes(unittest.TestCase):
 
     def test_only_a_crash_of_the_clients_is_a_violation(self) -> None:
         runner, recording = mock.Mock(divergences=[], intrusions=[]), mock.Mock(error=None)
+        driver = mock.Mock(complaint=lambda: "")
         for code, valid in (
             (-signal.SIGABRT, False),
             (-signal.SIGSEGV, False),
+            (-signal.SIGBUS, False),
+            (1, "unknown"),
+            (-signal.SIGTERM, "unknown"),
             (-signal.SIGKILL, "unknown"),
             (None, "unknown"),
         ):
-            rows = test._findings(plan.Plan("register", endpoints="host:1"), None, runner, mock.Mock(), code, recording)
+            rows = test._findings(plan.Plan("register", endpoints="host:1"), None, runner, driver, code, recording)
             self.assertEqual([(row["name"], row["valid"]) for row in rows], [("clients", valid)])
+
+    def test_a_crash_of_a_client_shows_its_last_error(self):
+        overflow = "a.cc:3:7: runtime error: signed integer overflow"
+        race = "SUMMARY: ThreadSanitizer: data race a.cc:3 in Run()"
+        for code, log, error in (
+            (-signal.SIGABRT, "earlier\na.cc:1: invariant broken\n", "a.cc:1: invariant broken"),
+            (66, f"WARNING\n{race}\n{'=' * 9000}\n", race),
+            (0, overflow, overflow),
+        ):
+            [row] = outcome.clients_rows("the program", code, log)
+            self.assertIs(row["valid"], False)
+            self.assertIn(f"(last error: {error})", row["detail"])
+        self.assertEqual(outcome.clients_rows("the program", 0, "a warning"), [])
+
+    def test_each_workload_blames_only_the_crashes_of_the_library(self):
+        aborted = mock.Mock(returncode=-signal.SIGABRT, poll=lambda: -signal.SIGABRT)
+        logs = {name: mock.Mock(stem=name, read_text=lambda errors: "why") for name in ("native", "http")}
+        run = mock.Mock(_processes=dict.fromkeys(logs.values(), aborted))
+        with mock.patch.object(everyday, "read_lines"), mock.patch.object(everyday.checker, "check", return_value=[]):
+            rows = everyday.Run.conclude(run)
+        run = mock.Mock(_log_of=lambda name: logs["native"])
+        for name in ("bystander", "etcd_bystander"):
+            rows += neighbours.Run._failure_of(run, name, aborted.returncode)
+        rows.append(RecipeRun.judge(mock.Mock(_driver=mock.Mock(process=aborted, complaint=lambda: "why"))))
+        self.assertEqual([row["valid"] for row in rows], [False, "unknown", False, "unknown", False])
+
+    def test_corruption_is_not_called_an_exit(self):
+        log = "found corruption in the database: block checksum mismatch"
+        node = mock.Mock(id=2, exits=[], log_text=lambda: log, logged_without_disk=[], tables_corrupted=0)
+        cluster = mock.MagicMock(all_nodes=[node], __iter__=lambda _: iter([node]))
+        row = test._nodes_row(plan.Plan("register", simulate=True), cluster, mock.Mock(ended=[]))
+        self.assertEqual((row["valid"], row["causes"]), (False, {"corruption": 1}))
 
     def test_two_leaders_of_one_term_are_named(self):
         with Cluster(1) as cluster:

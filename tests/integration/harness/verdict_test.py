@@ -212,14 +212,14 @@ class Headlines(VerdictTest):
         for path in (ROOT / "jepsen" / "harness").rglob("*.py"):
             names |= set(re.findall(r'(?:row|Tally)\(\s*"([\w-]+)",\s+(?!\s|"unknown")', path.read_text()))
         names -= {"name_", "checker"}  # variables, whose values are listed above
-        of_harness = {rule.cause for rule in health.RULES} | {convergence.CAUSE, "two-leaders"}
+        of_harness = {rule.cause for rule in health.RULES} | {convergence.CAUSE, "two-leaders", "corruption"}
         self.assertEqual(names | set(HISTORIES) | of_harness, set(causes.CAUSES))
         self.assertEqual(len(set(causes.CAUSES.values())), len(causes.CAUSES))
         for name in names:
             results = {"valid": False, "checkers": [outcome.row(name, False, "the reason")]}
             self.assertTrue(terminal.summary(results).endswith(f"\n{causes.CAUSES[name]} ({name} ×1)."), name)
         stated = {one.checker for one in (properties.LINEARIZABILITY, *properties.OTHERS)}
-        stated |= {"linearizable", "serializable", "nodes", "read-back"}
+        stated |= {"linearizable", "serializable"}
         self.assertEqual(
             {name for name in names - stated if not name.startswith("G")},
             {"lost update", "phantom"},
