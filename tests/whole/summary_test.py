@@ -8,11 +8,12 @@ from pathlib import Path
 
 import nemesis
 import situations
-from harness import INVALID, VALID
+from harness import BUG, INVALID, VALID
 from harness.plan import Plan
 from harness.simulation.trial import Trial
 from harness.timed_search import charts, families, page, service, summary, views
 from harness.timed_search.service import Group, Tally
+from report import causes
 
 SECOND = 1_000_000
 
@@ -133,6 +134,25 @@ class Views(unittest.TestCase):
             self.assertIn(expected, text)
         shown = page.render(result)
         self.assertEqual([line for line in result["failures"] if line["command"] not in shown], [])
+
+    def test_a_failure_of_any_check_is_named_and_never_looks_like_a_pass(self):
+        for checker in ("nodes", "clients", "read-back"):
+            result = summed([tried(1), tried(2, checker=checker, detail="the last error")])
+            self.assertRegex(views.text(result), "Properties: 1 violated, ")
+            for shown in views.text(result), page.render(result):
+                self.assertIn(f"{causes.CAUSES[checker]} (1 test)", shown)
+                self.assertIn("the last error", shown)
+                self.assertNotIn("properties held", shown)
+
+    def test_only_a_valid_search_leads_with_the_properties_that_held(self):
+        self.assertIn("<b>1 of 1</b>checked properties held", page.render(summed([tried(1)])))
+        shown = page.render(summed([tried(1), Trial(Plan("register"), BUG, error="it hung")]))
+        self.assertIn("<b>1 of 2</b>tests failed", shown)
+        self.assertIn("could not complete a test (1 test)", shown)
+
+    def test_a_bar_is_neither_empty_nor_full_in_between(self):
+        filled = [views._bar([1] * count + [0] * (20 - count)).count("#") for count in (0, 1, 19, 20)]
+        self.assertEqual(filled, [0, 1, 9, 10])
 
     def test_a_family_adds_up_its_faults_and_never_rounds_up_to_all(self):
         halves, star = (Group(name, "eventual", False) for name in ("halves", "star"))

@@ -30,19 +30,24 @@ def _link(line: Json, text: str) -> str:
 def _header(summary: Json) -> str:
     verdict, example = summary["verdict"], summary["example"]
     violated = escape("; ".join(views.properties_with(VIOLATED, summary)))
+    reasons = "".join(f"<p><b>{escape(reason)}.</b></p>" for reason in views.reasons(summary))
     notes = "".join(f"<p>{escape(note)}</p>" for note in (views.headline(summary), *summary["notes"]))
     report = _link(example, f"Full report of a valid test ({example['workload']})") if example else ""
     return (
         f'<header><small>Quorate partition tests</small><h1 class="{verdict}">{verdict.capitalize()}</h1>'
-        f'{violated and f"<p><b>Violated: {violated}.</b></p>"}{notes}<nav>{report}'
+        f'{reasons}{violated and f"<p>Violated: {violated}.</p>"}{notes}<nav>{report}'
         '<a href="tests.jsonl">Every test’s command</a><a href="summary.json">These figures as JSON</a></nav></header>'
     )
 
 
 def _tiles(summary: Json) -> str:
+    """Only a valid search leads with the properties that held, because that figure looks like a pass."""
     held = [row["result"] == HOLDS for row in summary["properties"] if row["result"] != NOT_CHECKED]
+    failed = [number < views.failure_count(summary) for number in range(summary["tests"])]
     tiles = (
-        ("properties", "properties held", held),
+        ("properties", "checked properties held", held)
+        if summary["verdict"] == "valid"
+        else ("failures", "tests failed", failed),
         ("grid", "workloads ran", summary["workloads"].values()),
         ("grid", "faults were injected", summary["faults"].values()),
         ("situations", "situations occurred", summary["situations"].values()),

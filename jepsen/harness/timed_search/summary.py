@@ -84,6 +84,7 @@ class Summary:
         self._faults = Counter({name: 0 for name in nemesis.REGISTRY if name not in OUTSIDE_GUARANTEES})
         self._settings: Counter[str] = Counter()
         self._failures: list[Json] = []
+        self._causes: Counter[str] = Counter()  # tests by their most specific cause
         self._crashes: Counter[str] = Counter()
         self._simulated, self._idle = 0.0, 0
         self._durations: dict[str, list[float]] = {}  # by workload
@@ -122,6 +123,7 @@ class Summary:
             self._example = line
         if not tried.results:
             return
+        self._causes.update(list(causes.found(tried.results))[:1])
         self._workloads[tried.plan.workload] += 1
         self._durations.setdefault(tried.plan.workload, []).append(line.get("took", 0))
         faults = coverage.counted(tried.results, "faults") or {}
@@ -154,6 +156,7 @@ class Summary:
             "verdicts": {word.lower(): self._verdicts[code] for code, word in search.WORDS.items()},
             "simulated_seconds": round(self._simulated, 1),
             "failures": self._failures,
+            "causes": dict(self._causes.most_common()),
             "crashes": dict(self._crashes),
             "unfinished": self._unfinished,
             "example": self._example,

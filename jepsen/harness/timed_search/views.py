@@ -8,6 +8,7 @@ from collections.abc import Collection
 import situations
 from harness import workloads
 from harness.timed_search.summary import Json
+from report import causes
 from report.properties import HOLDS, NOT_CHECKED, UNKNOWN, VIOLATED
 from report.words import plural
 
@@ -15,6 +16,7 @@ WIDTH = 120
 BAR_WIDTH = 10
 PRINTED_FAILURES = 3  # Each takes three of the summary's 25 or so lines.
 REASONS = {"upgrade": "needs -n and --old", "upgrade-trial": "needs -n and --old"}
+WITHOUT_VERDICT = {"error": "The harness could not complete a test", "unknown": "A check was inconclusive"}
 
 
 def reached(counts: Collection[int]) -> str:
@@ -85,12 +87,17 @@ def properties_with(result: str, summary: Json) -> list[str]:
 
 def property_counts(summary: Json) -> str:
     results = Counter(row["result"] for row in summary["properties"])
-    return ", ".join(
-        [
-            f"{results[HOLDS]} held",
-            *(f"{results[word]} {word}" for word in (VIOLATED, UNKNOWN, NOT_CHECKED) if results[word]),
-        ]
-    )
+    words = {VIOLATED: VIOLATED, HOLDS: "held", UNKNOWN: UNKNOWN, NOT_CHECKED: NOT_CHECKED}
+    return ", ".join(f"{results[result]} {word}" for result, word in words.items() if results[result]) or "none checked"
+
+
+def reasons(summary: Json) -> list[str]:
+    """Explains a verdict other than valid, with the most frequent cause first."""
+    if summary["verdict"] == "valid":
+        return []
+    counts = {causes.headline(cause): tests for cause, tests in summary["causes"].items()}
+    counts |= {text: summary["verdicts"][verdict] for verdict, text in WITHOUT_VERDICT.items()}
+    return [f"{text} ({plural(tests, 'test')})" for text, tests in counts.items() if tests]
 
 
 def with_reason(name: str) -> str:
@@ -108,7 +115,9 @@ def _one_line(title: str, names: list[str]) -> str:
 
 
 def _bar(counts: Collection[int]) -> str:
-    return ("#" * (BAR_WIDTH * sum(map(bool, counts)) // (len(counts) or 1))).ljust(BAR_WIDTH, ".")
+    """Only 0 gives an empty bar, and only all give a full one."""
+    filled = max(any(counts), BAR_WIDTH * sum(map(bool, counts)) // (len(counts) or 1))
+    return ("#" * filled).ljust(BAR_WIDTH, ".")
 
 
 def _coverage(summary: Json) -> list[str]:
@@ -138,6 +147,7 @@ def _findings(summary: Json) -> list[str]:
         "",
         f"Properties: {property_counts(summary)}.",
         *([_one_line("Violated", violated)] if violated else []),
+        *([_one_line("Found", found)] if (found := reasons(summary)) else []),
     ]
 
 
