@@ -266,6 +266,8 @@ class Raft {
   void OnDiskFull(bool full);
   // The state machine is corrupt, but stays in use until OnSnapshotInstalled() (lost_state.cc).
   void OnStateDamaged(const StateDamage& damage) { damage_ = damage; }
+  // The damage has disappeared before any entry failed.
+  void OnStateIntact() { damage_.reset(); }
   // Appends to `peer` were probably lost (a connection broke).
   void OnUnreachable(NodeId peer);
   // A part of an append has arrived. If `from` is the leader, that counts like a heartbeat.

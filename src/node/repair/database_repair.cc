@@ -16,6 +16,9 @@ namespace {
 // fault that no new database cures then cannot keep the cluster copying.
 constexpr raft::Duration kMinRebuildPause = std::chrono::seconds(1);
 constexpr raft::Duration kMaxRebuildPause = std::chrono::minutes(5);
+// The pause between rechecks doubles too, because each one reads the bad sector again.
+constexpr raft::Duration kMinRecheckPause = std::chrono::seconds(2);
+constexpr raft::Duration kMaxRecheckPause = std::chrono::minutes(5);
 
 }  // namespace
 
@@ -35,7 +38,11 @@ void DatabaseRepair::Check() {
         [this] { static_cast<void>(storage::RemoveCorruptDatabase(deps_.files, deps_.directory)); },
         [] {});
   }
-  if (confirming_ || shutting_down_ || !corruption_.empty()) return;
+  if (confirming_ || shutting_down_) return;
+  if (!corruption_.empty()) {
+    if (deps_.host.Now() >= next_recheck_ && !IsReplacing()) Confirm(corruption_);
+    return;
+  }
   const storage::StateMachine& state = deps_.applier.state();
   if (apply_error_) state.NoteReadError(*apply_error_);
   if (const std::string finding = state.corruption(); !finding.empty()) Confirm(finding);
@@ -74,9 +81,33 @@ void DatabaseRepair::Confirm(const std::string& finding) {
         confirming_ = false;
         deps_.host.PumpSoon();
         if (state != deps_.applier.shared_state()) return;
+        ScheduleRecheck(*recurs);
+        if (!corruption_.empty()) {
+          if (!*recurs && !IsReplacing()) OnHealed(finding, stopped);
+          return;
+        }
         if (*recurs || (stopped && !may_restart_)) return OnConfirmed(finding);
         OnTransient(finding, stopped);
       });
+}
+
+// A disk can fail reads for a while and then recover. Without an intact source, only a recheck ends
+// that outage. An entry that fails although the files are intact gets none, because the restarts
+// would form a loop.
+void DatabaseRepair::ScheduleRecheck(bool recurs) {
+  if (corruption_.empty() && !recurs) {
+    next_recheck_ = raft::Time::max();
+    return;
+  }
+  recheck_pause_ =
+      corruption_.empty() ? kMinRecheckPause : std::min(2 * recheck_pause_, kMaxRecheckPause);
+  next_recheck_ = deps_.host.Now() + recheck_pause_;
+}
+
+void DatabaseRepair::OnHealed(const std::string& finding, bool stopped_apply) {
+  corruption_.clear();
+  if (!apply_error_) deps_.core.OnStateIntact();
+  OnTransient(finding, stopped_apply);
 }
 
 void DatabaseRepair::OnConfirmed(const std::string& finding) {
@@ -104,6 +135,10 @@ void DatabaseRepair::InformCore() {
   deps_.core.OnStateDamaged({.apply_stopped = apply_error_.has_value(),
                              .wants_snapshot = WantsSnapshot(),
                              .replays_from = rebuilder_.unreadable_through()});
+}
+
+bool DatabaseRepair::IsReplacing() const {
+  return rebuilder_.active() || deps_.installer.pending() || deps_.receiver.progress();
 }
 
 bool DatabaseRepair::MayStart(raft::Time now) const {

@@ -39,7 +39,8 @@ class DatabaseRepair {
   DatabaseRepair(storage::OpenStateMachine open, std::optional<storage::ApplyStop> last_stop,
                  const Deps& deps);
 
-  // Looks for a finding of the state machine. Call it periodically, and after a failed read.
+  // Looks for a finding of the state machine, or rechecks a confirmed one. Call it periodically,
+  // and after a failed read.
   void Check();
   // Call it in each iteration.
   void Continue(raft::Time now);
@@ -72,9 +73,12 @@ class DatabaseRepair {
  private:
   void Confirm(const std::string& finding);
   void OnConfirmed(const std::string& finding);
+  void ScheduleRecheck(bool recurs);
+  void OnHealed(const std::string& finding, bool stopped_apply);
   void OnTransient(const std::string& finding, bool stopped_apply);
   void StartRebuild(raft::Position base);
   void OnRebuilt(const storage::Result<raft::Position>& position);
+  bool IsReplacing() const;
   bool MayStart(raft::Time now) const;
   bool HasSpace() const;
   bool HasCompleteLog() const;
@@ -90,6 +94,8 @@ class DatabaseRepair {
   raft::Index rebuilt_at_ = 0;
   raft::Time next_attempt_{0};
   raft::Duration pause_{0};
+  raft::Time next_recheck_ = raft::Time::max();
+  raft::Duration recheck_pause_{0};
   bool may_restart_ = false;  // to try the failed entry again
   bool rebuild_failed_ = false;
   bool shutting_down_ = false;

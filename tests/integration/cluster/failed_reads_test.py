@@ -1,8 +1,9 @@
-"""An unreadable sector is repaired, and a read that fails only once costs no rebuild."""
+"""An unreadable sector is repaired, a read that fails only once costs no rebuild, and a disk may recover."""
 
 import random
 import unittest
 
+import corruption_support
 import wire
 from cluster import Cluster, Node, wait_until
 from harness.all_features.rebuilds import REPLACED, has_unexplained_rebuild
@@ -10,6 +11,7 @@ from nemesis import _damage
 from support import NOT_FOUND, OK, ClusterTest
 
 VALUE = random.Random(1).randbytes(1000)  # incompressible, so that it can be found in a table
+CORRUPT = "\nquorate_database_corrupt %d\n"
 PATIENCE = 60  # seconds
 
 
@@ -34,12 +36,12 @@ class FailedReads(ClusterTest):
         node.read_faults.fail_at(table, table.read_bytes().index(part), once=once)
         return node
 
-    def wait_served(self, node: Node, value: bytes) -> None:
+    def wait_served(self, node: Node, value: bytes, key: str = "k") -> None:
         """A read may fail meanwhile, but must not be wrong."""
 
         def is_served() -> bool:
             self.cluster.check_alive()
-            code, out, _ = self.quorate("--node", node.id, "get", "k")
+            code, out, _ = self.quorate("--node", node.id, "get", key)
             self.assertNotEqual(code, NOT_FOUND)
             if code == OK:
                 self.assertEqual(out.removesuffix(b"\n"), value)
@@ -61,6 +63,39 @@ class FailedReads(ClusterTest):
         self.assertEqual(node.read_faults.failed, 1)
         self.assertEqual([path.name for path in node.files.glob("db-*")], ["db-00000001"])
         self.assertFalse(has_unexplained_rebuild(node))
+
+    def expect_end_of_outage(self, size: int, in_write: bool) -> None:
+        """No node has a source for a repair, so each must notice that its disk has recovered."""
+        key = corruption_support.DAMAGED
+        value = corruption_support.RECORDS[key]
+        part = value[500:532]
+        self.cluster = Cluster(size, flags=corruption_support.FLAGS)
+        _damage.prepare(self.cluster)
+        self.enterContext(self.cluster).wait_ready()
+        corruption_support.load(self.cluster)
+        for node in self.cluster:
+            (table,) = (path for path in node.files.glob("db-*/*.sst") if part in path.read_bytes())
+            node.read_faults.fail_at(table, table.read_bytes().index(part))
+        self.quorate("--deadline", "5s", *(("append", key, "!") if in_write else ("get", key)))
+        for node in self.cluster:
+            wait_until(lambda: CORRUPT % 1 in node.http("/metrics")[1], PATIENCE, self.cluster.logs)
+        for node in self.cluster:
+            node.read_faults.heal()
+        for node in self.cluster:
+            wait_until(lambda: CORRUPT % 0 in node.http("/metrics")[1], PATIENCE, self.cluster.logs)
+            self.wait_served(node, value + b"!" if in_write else value, key)
+        self.cluster.wait_ready()
+        self.expect(OK, "put", "later", "v")
+        self.assertEqual(self.json("verify")["verdict"], "identical")
+
+    def test_a_sole_node_withdraws_its_finding_when_its_disk_recovers(self) -> None:
+        self.expect_end_of_outage(1, in_write=False)
+
+    def test_a_sole_node_applies_again_when_its_disk_recovers(self) -> None:
+        self.expect_end_of_outage(1, in_write=True)
+
+    def test_a_cluster_applies_again_when_its_disks_recover(self) -> None:
+        self.expect_end_of_outage(3, in_write=True)
 
     def test_a_bad_sector_of_a_follower_is_repaired(self) -> None:
         node = self.start(3, once=False)
