@@ -230,5 +230,31 @@ TEST(ClientMirror, ReadsAllAgainWhenChangesAreForgotten) {
   EXPECT_EQ(mirror.at().index, 20U);
 }
 
+// A node that is at index 20, and is then rolled back to index 9 in the same incarnation.
+testing::Script RolledBack() {
+  return [scans = std::make_shared<int>(0)](FakeSession& session, const FakeRequest& request) {
+    if (request.type == wire::FrameType::kScan) {
+      return session.Reply(request, Success(1, (*scans)++ == 0 ? 20 : 9), "");
+    }
+    wire::WatchRequest asked;
+    ASSERT_TRUE(asked.ParseFromString(request.header));
+    if (asked.from().index() == 20) session.Refuse(request, wire::FUTURE_TOKEN);
+  };
+}
+
+TEST(ClientMirror, LowersItsPositionAfterARollback) {
+  const FakeNode node({}, RolledBack());
+  std::promise<void> reloaded;
+  int loads = 0;
+  Client client(At({node.address()}));
+  const auto count = [&](const std::vector<KeyChange>&) {
+    if (++loads == 2) reloaded.set_value();
+  };
+  const Mirror mirror = client.Mirror(Range::All(), {.on_change = count});
+  ASSERT_EQ(reloaded.get_future().wait_for(std::chrono::seconds(20)), std::future_status::ready);
+  EXPECT_EQ(mirror.at().index, 9U);
+  EXPECT_FALSE(mirror.WaitFor({.index = 10}, std::chrono::milliseconds(0)));
+}
+
 }  // namespace
 }  // namespace quorate::client_range_test
