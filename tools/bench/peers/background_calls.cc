@@ -4,20 +4,15 @@
 #include <utility>
 
 namespace quorate::peers {
-namespace {
 
 namespace pb = etcd_api::pb;
 
-constexpr std::size_t kTicksPerSecond = 10;
-
-}  // namespace
-
 void BackgroundCalls::Tick(std::int64_t revision) {
   if (ticks_ == 0) next_compaction_ = revision;
-  const std::size_t phase = ticks_ % kTicksPerSecond;
+  const std::size_t phase = ticks_ % kTicksPerCycle;
   Count(ticks_ % Objects::kPrefixes);
   if (phase == 0) GrantLease();
-  if (phase == 3) List(ticks_ / kTicksPerSecond % 4, revision);
+  if (phase == 3) List(ticks_ / kTicksPerCycle % 4, revision);
   // Kubernetes compacts to the revision that was current one interval earlier.
   if (phase == 8) Compact(std::exchange(next_compaction_, revision));
   ++ticks_;

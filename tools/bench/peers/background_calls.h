@@ -1,5 +1,5 @@
-// The periodic calls of the Kubernetes load. Each second has ten counts, a paged list of a quarter
-// of the objects, a lease grant and a compaction, however fast the server writes.
+// The periodic calls of the Kubernetes load. Each cycle of ten ticks has ten counts, a paged list
+// of a quarter of the objects, a lease grant and a compaction.
 #pragma once
 
 #include <set>
@@ -10,7 +10,7 @@ namespace quorate::peers {
 
 class BackgroundCalls {
  public:
-  static constexpr std::chrono::milliseconds kTickInterval{100};
+  static constexpr std::size_t kTicksPerCycle = 10;
 
   BackgroundCalls(boost::asio::io_context& loop, const Plan& plan, const Objects& objects)
       : objects_(objects), channel_(loop, plan) {}

@@ -6,15 +6,19 @@
 #include <boost/asio/ip/tcp.hpp>
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
+
+#include "tools/bench/peers/tls.h"
 
 namespace quorate::peers {
 
 class Connection {
  public:
-  // Connects to 127.0.0.1.
+  // Connects to 127.0.0.1, with TLS if the variable PEER_LOAD_TLS names a directory of
+  // certificates.
   Connection(boost::asio::io_context& loop, std::uint16_t port);
   virtual ~Connection() = default;
 
@@ -28,8 +32,10 @@ class Connection {
   virtual void Produce(std::string& output) = 0;
 
   void Read();
+  void OnReceived(std::string_view bytes);
 
   boost::asio::ip::tcp::socket socket_;
+  std::optional<TlsSession> tls_;
   std::vector<char> buffer_ = std::vector<char>(std::size_t{256} << 10);
   std::string input_;
   std::string output_;  // Not empty while a write is in progress.

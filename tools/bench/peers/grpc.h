@@ -1,4 +1,4 @@
-// A gRPC client over HTTP/2 without TLS.
+// A gRPC client over HTTP/2.
 #pragma once
 
 #include <google/protobuf/message_lite.h>

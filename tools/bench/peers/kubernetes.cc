@@ -1,8 +1,12 @@
 // Updates objects as the Kubernetes API server does: a transaction compares the object's revision,
 // and either writes it or reads it. An object has one update in flight, so each outcome is known in
 // advance. With a fixed rate, latency counts from the scheduled time of the update.
+//
+// The background calls follow the clock at a fixed rate, and the number of updates at saturation.
+// Either way, a slower server does not get more of them per update.
 #include <algorithm>
 #include <boost/asio/steady_timer.hpp>
+#include <cmath>
 #include <cstdio>
 
 #include "tools/bench/peers/background_calls.h"
@@ -15,6 +19,9 @@ namespace pb = etcd_api::pb;
 
 constexpr std::size_t kUpdatesPerConflict = 20;
 constexpr std::size_t kObjectsPerLeasedObject = 10;
+constexpr std::chrono::milliseconds kTickInterval{100};
+constexpr std::size_t kUpdatesPerTick = 150;
+constexpr std::size_t kUpdatesPerCycle = kUpdatesPerTick * BackgroundCalls::kTicksPerCycle;
 
 class KubernetesLoad {
  public:
@@ -22,13 +29,14 @@ class KubernetesLoad {
 
   void Run() {
     ListAndWatch();
-    start_ = Clock::now();
-    end_ = start_ + plan_.warm_up() + plan_.duration();
-    Tick(start_);
-    StartUpdates();
+    if (plan_.puts_per_second > 0) {
+      StartFixedRate();
+    } else {
+      for (std::size_t i = 0; i < plan_.clients; ++i) SendNextUpdate();
+    }
     // The time includes the last event, so a server gains nothing by postponing its watches.
     while (scheduled_ || channel_.busy() || watches_.busy()) Step();
-    const double seconds = Seconds(std::max(end_, Clock::now()) - start_ - plan_.warm_up());
+    const double seconds = Seconds(std::max(end_, Clock::now()) - measured_from_);
     while (background_.busy()) Step();
     Report(seconds);
   }
@@ -51,18 +59,31 @@ class KubernetesLoad {
     while (watches_.busy()) RunOne(loop_);
   }
 
+  void StartFixedRate() {
+    const Clock::time_point start = Clock::now();
+    measured_from_ = start + plan_.warm_up();
+    end_ = measured_from_ + plan_.duration();
+    Tick(start);
+    SendDueUpdates(start);
+  }
+
   void Tick(Clock::time_point due) {
     if (due >= end_) return;
     tick_timer_.expires_at(due);
     tick_timer_.async_wait([this, due](const boost::system::error_code& /*error*/) {
       background_.Tick(watches_.DeliveredRevision(latest_));
-      Tick(due + BackgroundCalls::kTickInterval);
+      Tick(due + kTickInterval);
     });
   }
 
-  void StartUpdates() {
-    if (plan_.puts_per_second > 0) return SendDueUpdates(start_);
-    for (std::size_t i = 0; i < plan_.clients; ++i) Update(start_);
+  // The first sixth of the updates is the warm-up.
+  void SendNextUpdate() {
+    const std::size_t total = kUpdatesPerCycle * static_cast<std::size_t>(std::ceil(plan_.seconds));
+    if (updates_ == total) return;
+    end_ = Clock::now();
+    if (updates_ == total / 6) measured_from_ = end_;
+    if (updates_ % kUpdatesPerTick == 0) background_.Tick(watches_.DeliveredRevision(latest_));
+    Update(end_);
   }
 
   void SendDueUpdates(Clock::time_point due) {
@@ -91,7 +112,7 @@ class KubernetesLoad {
                             .replaced_revision = revisions_[object],
                             .known_revision = latest_,
                             .due = due,
-                            .measured = due >= start_ + plan_.warm_up(),
+                            .measured = due >= measured_from_,
                             .conflicts = stamp % kUpdatesPerConflict == 0};
     if (!write.conflicts) watches_.Expect(stamp, write);
     channel_.Call<pb::TxnResponse>(kTxnMethod, Transaction(write, stamp),
@@ -122,7 +143,7 @@ class KubernetesLoad {
     }
     if (write.measured) latencies_.Record(NanosecondsSince(write.due));
     idle_.push_back(write.object);
-    if (plan_.puts_per_second == 0 && Clock::now() < end_) Update(Clock::now());
+    if (plan_.puts_per_second == 0) SendNextUpdate();
   }
 
   void OnConflict(const ObjectWrite& write, const pb::RangeResponse& current) {
@@ -154,8 +175,8 @@ class KubernetesLoad {
   std::vector<std::size_t> idle_;        // The objects without an update in flight.
   std::vector<std::int64_t> revisions_;  // Of each object.
   std::int64_t latest_ = 0;
-  Clock::time_point start_;
-  Clock::time_point end_;
+  Clock::time_point measured_from_ = Clock::time_point::max();
+  Clock::time_point end_;    // Of the schedule, or at saturation the start of the latest update.
   bool scheduled_ = false;   // The timer will send more updates.
   std::size_t updates_ = 0;  // Including the warm-up.
   std::size_t conflicts_ = 0;

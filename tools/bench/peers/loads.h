@@ -1,7 +1,7 @@
 // `quorate-peer-load` measures Redis and any server of the etcd API, including Quorate. Reading
 // order:
 //   loads.h                      the loads
-//   connection.h, grpc.h         the socket, and gRPC calls over it
+//   connection.h, tls.h, grpc.h  the socket, its encryption, and gRPC calls over it
 //   store.h, etcd.cc, redis.cc   single operations in both protocols
 //   closed_loop.cc, paged_list.cc, watchers.cc, locks.cc   one load each
 //   channel.h, objects.h         checked calls, and objects like those of Kubernetes

@@ -17,12 +17,14 @@ constexpr const char* kUsage = R"(usage:
   quorate-peer-load etcd PORT,... kubernetes CLIENTS SECONDS RATE OBJECTS CONNECTIONS
   quorate-peer-load etcd PORT,... object-get|object-put|object-list CLIENTS SECONDS 0 OBJECTS CONNECTIONS
 The servers listen on 127.0.0.1, and the connections use the ports in turn. A load warms up for an
-extra fifth of SECONDS.
+extra fifth of SECONDS. If the variable PEER_LOAD_TLS names a directory, the connections use TLS
+with its files authority.crt, client.crt and client.key.
 WORKLOAD is one of `quorate bench` except append, or sget for serializable gets. If SECONDS is 0,
 the program writes the keys that the workload reads instead.
 list reads the keys of the workload get in pages of 500. Its pages use the connections in turn.
 The watchers all watch one prefix, or each its own key. The first port receives RATE puts per second.
-kubernetes updates objects of 2 to 20 kB, RATE times per second, or from CLIENTS clients if RATE is 0.
+kubernetes updates objects of 2 to 20 kB, RATE times per second. If RATE is 0, CLIENTS clients send
+1,500 updates for each of SECONDS as fast as they can, so that all servers do the same work.
 The object loads have no warm-up, and object-list lists once. SECONDS of 0 creates the objects.)";
 constexpr std::size_t kLargestValue = std::size_t{1} << 20;
 
