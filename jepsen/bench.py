@@ -14,9 +14,11 @@ etcd API rows, which "etcd-api" selects: etcd-puts, etcd-gets, etcd-list (50,000
 Also on that API: etcd-resume (10,000 quiet watches resume after 100,000 other changes), etcd-count (count_only and limit=1
   over 20,000 records of 4 kB), kubernetes (transactions of 2 to 20 kB with watches, lists, counts, leases and compactions),
   volume (time per byte and memory with --gigabytes of such objects, and with a tenth of that),
-  overwrites (bytes written, CPU and disk use of one member with 4.4 % and 44 % of --gigabytes),
+  overwrites (bytes written, CPU and disk use of one member with 4.4 % and 44 % of --gigabytes), overwrites-small (only the former),
+  etcd-cached-list (CPU per object of one member that lists 5,000 such objects from its caches),
   distant (puts, locks and the row kubernetes with 2 and 65 ms between members).
-"published" selects the rows of the table in docs/reference/benchmarks.md, except for overwrites, which takes long.
+With TLS for clients and members: etcd-puts-tls, etcd-gets-tls, etcd-list-tls, etcd-cached-list-tls, kubernetes-tls.
+"published" selects the rows of the table in docs/reference/benchmarks.md, except for the large overwrites, which take long.
 
 Clients and servers share the machine, so absolute figures vary. Load rows alternate between systems, and a ratio is
 the median of the per-run ratios. "us/op" is the CPU time of all servers, or of the client, per operation.
@@ -31,23 +33,25 @@ import sys
 from cluster import ROOT, ClusterError
 from etcd_client import GrpcError
 from perf import conditions, large_rows, load_rows, range_rows, rounds
+from perf.cached_list_row import CachedList
 from perf.count_row import EtcdCount
 from perf.distant_row import Distant
 from perf.etcd_rows import ETCD_ROWS
 from perf.history_rows import HISTORY_ROWS
 from perf.http_row import Http
 from perf.kubernetes_row import Kubernetes
-from perf.overwrites_row import Overwrites
+from perf.overwrites_row import Overwrites, SmallOverwrites
 from perf.peers import PEERS, why_unavailable
 from perf.state_rows import STATE_ROWS, Row
 from perf.systems import Machine
+from perf.tls_rows import TLS_ROWS
 from perf.verdict import number, print_verdicts
 from perf.volume_row import MIN_GIGABYTES, Volume
 from perf.watch_row import Watch
 from perf.witness import processor_time, stolen_percent
 
-OWN_ROWS = [*STATE_ROWS, Watch, Http, *HISTORY_ROWS, *ETCD_ROWS, EtcdCount, Kubernetes, Distant, Overwrites,
-            Volume]  # each with a cluster of its own
+OWN_ROWS = [*STATE_ROWS, Watch, Http, *HISTORY_ROWS, *ETCD_ROWS, EtcdCount, CachedList, Kubernetes, *TLS_ROWS, Distant,
+            SmallOverwrites, Overwrites, Volume]  # each with a cluster of its own
 LOAD_NAMES = [row.name for row in load_rows.all_rows()]
 STATE_NAMES = [row.name for row in OWN_ROWS]
 ALL_NAMES = LOAD_NAMES + range_rows.NAMES + large_rows.NAMES + STATE_NAMES
@@ -55,7 +59,8 @@ DEFAULT_ROWS = ["puts", "strong", "eventual", "one", "thousand", "idle"]
 ROW_SETS = {"all": ALL_NAMES,
             "etcd-api": [row.name for row in ETCD_ROWS if row.name != "etcd-resume"],
             "published": ["puts", "txn", "strong", "one", "count", "history-puts", "etcd-puts", "etcd-gets", "etcd-list",
-                          "etcd-watch", "etcd-count", "kubernetes", "thousand", "distant"]}
+                          "etcd-watch", "etcd-count", "kubernetes", "thousand", "distant", "etcd-cached-list",
+                          *(row.name for row in TLS_ROWS), "overwrites-small"]}
 QUICK = {"runs": 1, "seconds": 2, "keys": 10_000, "records": 10_000, "cold_keys": 100_000, "minutes": 0.5,
          "history_rate": 1000, "history_retention": 2, "gigabytes": 0.1}
 
@@ -89,7 +94,7 @@ def parse_arguments(arguments):
                         help="restart with this many keys in the row cold (default: %(default)s)")
     parser.add_argument("--gigabytes", type=float, default=10, metavar="GB",
                         help="load this much data in the row volume, or less if the disk is short. It also scales the "
-                             "row overwrites (default: %(default)s)")
+                             "overwrites (default: %(default)s)")
     parser.add_argument("--value-size", type=int, default=256, help="use values of this many bytes (default: %(default)s)")
     parser.add_argument("--minutes", type=float, default=30, help="run each soak test for this long (default: %(default)s)")
     parser.add_argument("--history-rate", type=int, default=10_000, metavar="N",
@@ -108,8 +113,8 @@ def parse_arguments(arguments):
                         help="also measure these systems, alternating with Quorate. They come from the PATH, and ./run "
                              "installs missing ones if it can")
     parser.add_argument("--baseline", type=pathlib.Path, metavar="BIN_DIRECTORY",
-                        help="also measure the quorated and quorate of another build in the range rows, large-puts, cold and history-puts. "
-                             "For cold, it must be able to open this build's data")
+                        help="also measure the quorated and quorate of another build in the range rows, large-puts, cold, history-puts, "
+                             "and kubernetes and etcd-cached-list with or without TLS. For cold, it must be able to open this build's data")
     parser.add_argument("--baseline-label", metavar="TEXT", help="name that build in the JSON output, for example by its commit")
     parser.add_argument("--etcd-load", type=pathlib.Path, metavar="PROGRAM",
                         help="use another load generator for etcd's puts and gets, called as PROGRAM ENDPOINTS put|get|sget CLIENTS SECONDS VALUE_BYTES "

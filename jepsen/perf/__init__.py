@@ -7,7 +7,9 @@
     history_rows.py  puts with history, reads of the past, and a soak with a retention
     etcd_rows.py   the etcd API, with the same client as etcd
     count_row.py   first and repeated counts through that API
+    cached_list_row.py  the CPU per object of a cached list
     kubernetes_row.py  a load shaped like that of Kubernetes
+    tls_rows.py    those loads with TLS
     distant_row.py  puts, locks and that load with a delay between the members
     overwrites_row.py  bytes written and disk use under sustained overwrites
     volume_row.py  time per byte and memory at two data sizes, with the steps of volume_steps.py
@@ -16,6 +18,7 @@
     systems.py     Quorate, and this machine
     peers.py       etcd and Redis
     command.py     times a command-line program
+    threads.py     the busiest thread and node of a system
     rounds.py      medians and ratios over several rounds
     conditions.py  the machine, versions and sizes of a run
     page.py        generates the results of docs/reference/benchmarks.md and the README, with tables.py and chart.py

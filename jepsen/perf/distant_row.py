@@ -5,7 +5,7 @@ from argparse import Namespace
 from typing import Any
 
 from net.proxy import Proxy
-from perf.etcd_rows import EtcdPort, EtcdRow, Load, parse_round
+from perf.etcd_rows import EtcdPort, EtcdRow, Load, parse_round, run_load
 from perf.kubernetes_row import MIN_SECONDS, Updates, parse_updates
 from perf.peers import Etcd
 from perf.systems import run
@@ -55,8 +55,8 @@ class Distant(EtcdRow):
         with contextlib.closing(Links()) as self.links:
             super().measure(with_etcd)
 
-    def new_quorate(self) -> EtcdPort:
-        system = EtcdPort(self.options)
+    def new_quorate(self, build: str) -> EtcdPort:
+        system = super().new_quorate(build)
         routes = {node.id: self.links.before(node.peer_port) for node in system.cluster}
         for node in system.cluster:
             node.routes = {member: address for member, address in routes.items() if member != node.id}
@@ -76,9 +76,10 @@ class Distant(EtcdRow):
         }
         for title, load in loads.items():
             parse = parse_updates if title == UPDATES else parse_round
-            seconds = max(self.options.seconds, MIN_SECONDS)
             for round_trip_ms in ROUND_TRIPS_MS:
+                needs_time = title == UPDATES or round_trip_ms == max(ROUND_TRIPS_MS)
+                seconds = max(self.options.seconds, MIN_SECONDS if needs_time else 0)
                 self.links.set_round_trip(round_trip_ms)
                 for system in self.turns(systems):
-                    measured = parse(*self.run_load(system, load.command(system, seconds)))
+                    measured = run_load(system, load.command(system, seconds), parse)
                     self.note(case_name(title, round_trip_ms), system, measured)

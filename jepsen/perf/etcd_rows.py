@@ -1,22 +1,31 @@
 """Benchmarks the etcd API. Quorate and etcd get the same load from the same gRPC client, and both keep every revision."""
 
 import contextlib
+import itertools
 import time
 from argparse import Namespace
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from typing import Any
 
 from cluster import ClusterError
 from etcd_client import GrpcClient
 from perf import rounds
-from perf.peers import PEER_LOAD, Etcd
+from perf.peers import HTTP_URLS_FLAG, PEER_LOAD, Etcd, etcd_separates_http
 from perf.rounds import Figures, Results
 from perf.state_rows import Row
-from perf.systems import Quorate, figures, run
+from perf.systems import Quorate, builds, figures, run
+from perf.threads import ThreadTimes
 from perf.verdict import Verdict, number, target
 
-FLEET = "1,000 clients"
+ALL_NODES, FLEET = "all nodes", "1,000 clients"
+
+
+def generator(system: Any, leader_only: bool = False) -> list[object]:
+    """The start of the load generator's command line."""
+    ports = system.ports_from_leader()[: 1 if leader_only else None]
+    tls = ["env", f"PEER_LOAD_TLS={system.certificates}"] if system.certificates else []
+    return [*tls, PEER_LOAD, "etcd", ",".join(map(str, ports))]
 
 
 @dataclass
@@ -31,11 +40,8 @@ class Load:
     leader_only: bool = False
 
     def command(self, system: Any, seconds: float) -> list[object]:
-        ports = system.ports_from_leader()[: 1 if self.leader_only else None]
         return [
-            PEER_LOAD,
-            "etcd",
-            ",".join(map(str, ports)),
+            *generator(system, self.leader_only),
             self.workload,
             self.clients,
             seconds,
@@ -48,9 +54,12 @@ class Load:
 class EtcdPort(Quorate):
     """Nodes that serve the etcd API, with history for all keys."""
 
-    def __init__(self, options: Namespace, flags: tuple[str, ...] = (), size: int = 3) -> None:
-        super().__init__(options, flags, size=size)
+    def __init__(
+        self, options: Namespace, flags: tuple[str, ...] = (), size: int = 3, name: str = "quorate", tls: bool = False
+    ) -> None:
+        super().__init__(options, flags, name, size)
         self.cluster.serve_etcd()
+        self.certificates = self.cluster.secure() if tls else None
 
     def ports_from_leader(self) -> list[int]:
         leader = self.cluster.leader().id
@@ -63,6 +72,8 @@ class EtcdRow(Row):
     figures: dict[str, Results]
     # The name, the figure, the bound on its ratio to etcd's, and whether that is an upper bound.
     targets: tuple[tuple[str, str, float, bool], ...] = ()
+    tls = False
+    compares_builds = False  # The row also measures --baseline.
 
     def cases(self) -> dict[str, Load]:
         raise NotImplementedError
@@ -70,32 +81,34 @@ class EtcdRow(Row):
     def preload(self, system: Any, load: Load) -> None:
         run(Load("get", 8, load.value_size, load.size, 2, leader_only=True).command(system, 0))
 
-    def new_quorate(self) -> EtcdPort:
-        return EtcdPort(self.options)
+    def new_quorate(self, build: str) -> EtcdPort:
+        return EtcdPort(self.options, name=build, tls=self.tls)
 
     def new_etcd(self) -> Etcd:
-        return Etcd(self.options)
+        return Etcd(self.options, self.tls)
 
     def start_systems(self, stack: contextlib.ExitStack, with_etcd: bool) -> Iterator[Any]:
-        quorate = stack.enter_context(self.new_quorate())
-        quorate.cluster.enable_history("")
-        yield quorate
+        for build in builds(self.options) if self.compares_builds else ["quorate"]:
+            quorate = stack.enter_context(self.new_quorate(build))
+            quorate.cluster.enable_history("")
+            yield quorate
         if with_etcd:
             yield stack.enter_context(self.new_etcd())
 
     def measure(self, with_etcd: bool) -> None:
         require_peer_load(self.name)
+        if with_etcd and self.tls and not etcd_separates_http():
+            self.say(f"WARNING: this etcd lacks {HTTP_URLS_FLAG}, so the results overstate Quorate's lead with TLS")
         with contextlib.ExitStack() as stack:
             self.measure_on(list(self.start_systems(stack, with_etcd)))
         self.summarize()
 
     def summarize(self) -> None:
         for case, results in self.figures.items():
-            for name, runs in results.items():
-                self.say(
-                    f"{case}, {name}: "
-                    + "  ".join(f"{figure} {number(rounds.median(results, name, figure))}" for figure in runs[0])
-                )
+            for name in results:
+                self.say(f"{case}, {name}: {summary(results, name)}")
+            if "baseline" in results:
+                self.say(f"{case}, server CPU: {cpu_ratios(results)}")
 
     def measure_on(self, systems: list[Any]) -> None:
         for system in systems:
@@ -103,7 +116,7 @@ class EtcdRow(Row):
             system.usage.pause()
         for case, load in self.cases().items():
             for system in self.turns(systems):
-                self.note(case, system, parse_round(*self.run_load(system, load.command(system, self.options.seconds))))
+                self.note(case, system, run_load(system, load.command(system, self.options.seconds), parse_round))
 
     def turns(self, systems: list[Any]) -> Iterator[Any]:
         """Yields each system once per round, in alternating order."""
@@ -114,20 +127,37 @@ class EtcdRow(Row):
     def note(self, case: str, system: Any, measured: Figures) -> None:
         self.figures.setdefault(case, {}).setdefault(system.name, []).append(measured)
 
-    @staticmethod
-    def run_load(system: Any, command: list[object]) -> tuple[str, float, float]:
-        """Returns the output, the servers' CPU time including the work that the load leaves behind, and the client's."""
-        before = system.usage.cpu()
-        out, client_cpu = run(command)
-        system.usage.pause()
-        return out, system.usage.cpu() - before, client_cpu
-
     def against_etcd(self, case: str, what: str, figure: str, bound: float, at_most: bool) -> Verdict:
         ratio = rounds.ratio(self.figures[case], "quorate", "etcd", figure)
         return target(self.name, f"{case}: {what} / etcd", ratio, bound, at_most)
 
     def verdicts(self) -> list[Verdict]:
         return [self.against_etcd(case, *one) for case in self.figures for one in self.targets]
+
+
+def summary(results: Results, system: str) -> str:
+    def typical(figure: str, first: object) -> str:
+        if isinstance(first, str):
+            return rounds.usual_name(results, system, figure)
+        return str(number(rounds.median(results, system, figure)))
+
+    return "  ".join(f"{figure} {typical(figure, first)}" for figure, first in results[system][0].items())
+
+
+def cpu_ratios(results: Results) -> str:
+    return "  ".join(
+        f"{over} / {under} {number(rounds.ratio(results, over, under, 'server_cpu_us'))}"
+        for over, under in itertools.combinations(results, 2)
+    )
+
+
+def run_load(system: Any, command: list[object], parse: Callable[[str, float, float], Figures]) -> Figures:
+    """The servers' CPU time includes the work that the load leaves behind."""
+    threads, before = ThreadTimes(system.usage.pids), system.usage.cpu()
+    out, client_cpu = run(command)
+    system.usage.pause()
+    measured = parse(out, system.usage.cpu() - before, client_cpu)
+    return measured | threads.busiest(measured["operations"])
 
 
 def require_peer_load(row: str) -> None:
@@ -148,14 +178,14 @@ def parse_round(output: str, server_cpu: float, client_cpu: float) -> Figures:
 
 def placements(workload: str, clients: int, value_size: int, keys: int, connections: int) -> dict[str, Load]:
     return {
-        "all nodes": Load(workload, clients, value_size, keys, connections),
+        ALL_NODES: Load(workload, clients, value_size, keys, connections),
         "leader only": Load(workload, clients, value_size, keys, connections, leader_only=True),
     }
 
 
 def with_fleet(cases: dict[str, Load]) -> dict[str, Load]:
     """Adds the load of etcd's own benchmarks."""
-    return cases | {FLEET: replace(cases["all nodes"], clients=1000, connections=100)}
+    return cases | {FLEET: replace(cases[ALL_NODES], clients=1000, connections=100)}
 
 
 class EtcdPuts(EtcdRow):

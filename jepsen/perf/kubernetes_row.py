@@ -5,8 +5,7 @@ from typing import Any
 
 from cluster import ClusterError
 from perf import rounds
-from perf.etcd_rows import EtcdRow, parse_round
-from perf.peers import PEER_LOAD
+from perf.etcd_rows import EtcdRow, generator, parse_round, run_load
 from perf.rounds import Figures, Results
 from perf.systems import figures, run
 from perf.verdict import Verdict, target
@@ -21,14 +20,13 @@ MIN_SECONDS = 3  # Each round covers several lists and compactions.
 
 @dataclass
 class Updates:
-    """A rate of 0 saturates the system."""
+    """A rate of 0 saturates the system with 1,500 updates for each second, so all systems do the same work."""
 
     rate: int = 0
     clients: int = CLIENTS
 
     def command(self, system: Any, seconds: float) -> list[object]:
-        ports = ",".join(map(str, system.ports_from_leader()))
-        return [PEER_LOAD, "etcd", ports, "kubernetes", self.clients, seconds, self.rate, OBJECTS, CONNECTIONS]
+        return [*generator(system), "kubernetes", self.clients, seconds, self.rate, OBJECTS, CONNECTIONS]
 
 
 def parse_updates(output: str, server_cpu: float, client_cpu: float) -> Figures:
@@ -46,8 +44,8 @@ def equal_rate(saturated: Results) -> int:
     return max(1, round(min(rounds.median(saturated, system, "ops_per_sec") for system in saturated) / 4))
 
 
-class Kubernetes(EtcdRow):
-    name = "kubernetes"
+class SaturatedKubernetes(EtcdRow):
+    compares_builds = True
 
     def measure_on(self, systems: list[Any]) -> None:
         for system in systems:
@@ -55,13 +53,20 @@ class Kubernetes(EtcdRow):
             system.usage.pause()
         for system in self.turns(systems):
             self.note(SATURATED, system, self.update(system, 0))
-        rate = equal_rate(self.figures[SATURATED])
-        for system in self.turns(systems):
-            self.note(EQUAL_RATE, system, self.update(system, rate) | {"offered_per_sec": rate})
 
     def update(self, system: Any, rate: int) -> Figures:
         seconds = max(self.options.seconds, 1 if self.options.quick else MIN_SECONDS)
-        return parse_updates(*self.run_load(system, Updates(rate).command(system, seconds)))
+        return run_load(system, Updates(rate).command(system, seconds), parse_updates)
+
+
+class Kubernetes(SaturatedKubernetes):
+    name = "kubernetes"
+
+    def measure_on(self, systems: list[Any]) -> None:
+        super().measure_on(systems)
+        rate = equal_rate(self.figures[SATURATED])
+        for system in self.turns(systems):
+            self.note(EQUAL_RATE, system, self.update(system, rate) | {"offered_per_sec": rate})
 
     def verdicts(self) -> list[Verdict]:
         equal = self.figures[EQUAL_RATE]

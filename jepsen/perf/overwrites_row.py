@@ -13,9 +13,10 @@ from cluster import ClusterError
 from perf import page_cache, rounds
 from perf.command import peak_mib
 from perf.etcd_rows import EtcdPort, EtcdRow, Load, require_peer_load
-from perf.peers import Etcd
+from perf.peers import Etcd, SingleEtcd
 from perf.rounds import Figures
 from perf.systems import figures, run
+from perf.threads import ThreadTimes
 from perf.verdict import Verdict, target
 from perf.volume_row import GB
 from perf.volume_steps import BUDGET_MIB, MEAN_OBJECT_BYTES
@@ -25,12 +26,9 @@ MIN_OBJECTS = 200
 STEP_SECONDS = 1
 HISTORY_SHARE = 0.2  # of the data
 MAX_WRITTEN_PER_BYTE, MAX_DISK_PER_BYTE = 4, 2.5
-COLD_CASE = "small"  # A cold list of the large database would take many minutes.
+SMALL = "small"  # Only this case has cold reads and a second budget, which would take many minutes at the large size.
+DEFAULT_MEMORY = "default memory"  # The name of the figures of a Quorate without --memory.
 DELETED_RANGE = {"key": b"/registry/kind1000/", "range_end": b"/registry/kind1020/"}  # the first tenth of the objects
-
-
-class SingleEtcd(Etcd):
-    size = 1
 
 
 def written_bytes(pid: int) -> int:
@@ -44,7 +42,7 @@ class Member:
     def __init__(self, system: Any, objects: int) -> None:
         self.system, self.objects = system, objects
         self.port, self.pid = system.ports_from_leader()[0], system.usage.pids[0]
-        self.directory = system.directory if isinstance(system, Etcd) else system.cluster.directory
+        self.directory = system.directory
         self.history_bytes = 0.0
 
     def load(self, workload: str, clients: int, seconds: float) -> Figures:
@@ -71,11 +69,12 @@ class Member:
         usage, size = self.system.usage, self.load("object-put", 8, 0)["bytes"]
         self.overwrite(size)
         usage.settle()
-        written, cpu = written_bytes(self.pid), usage.cpu()
+        written, cpu, threads = written_bytes(self.pid), usage.cpu(), ThreadTimes(usage.pids)
         steps = self.overwrite(size)
         usage.settle()
         written, cpu = written_bytes(self.pid) - written, usage.cpu() - cpu
         puts, put_bytes, seconds = (sum(step[name] for step in steps) for name in ("total", "bytes", "seconds"))
+        busiest = threads.busiest(puts)
         database, retained = (max(step[name] for step in steps) for name in ("database_bytes", "retained_bytes"))
         with page_cache.resident(self.directory):
             gets, listed = self.load("object-get", 64, read_seconds), self.load("object-list", 1, 1)
@@ -88,6 +87,7 @@ class Member:
             "gets_per_sec": gets["total"] / gets["seconds"],
             "list_seconds": listed["seconds"],
             "peak_resident_mib": peak_mib(self.pid),
+            **busiest,
         }
 
     def delete_range(self) -> float:
@@ -112,6 +112,7 @@ class Overwrites(EtcdRow):
     """Runs once at each size, regardless of --runs. Only one system runs at a time, so each has the whole page cache."""
 
     name = "overwrites"
+    sizes = tuple(SHARES)
     targets = (
         ("throughput", "ops_per_sec", 1.2, False),
         ("server CPU", "server_cpu_us", 1, True),
@@ -123,27 +124,35 @@ class Overwrites(EtcdRow):
         ("cold delete time", "cold_delete_seconds", 1, True),
     )
 
-    def new_quorate(self) -> EtcdPort:
-        return EtcdPort(self.options, ("--memory", f"{BUDGET_MIB}MiB"), size=1)
+    def new_quorate(self, build: str) -> EtcdPort:
+        return EtcdPort(self.options, ("--memory", f"{BUDGET_MIB}MiB"), size=1, name=build)
 
     def new_etcd(self) -> Etcd:
         return SingleEtcd(self.options)
 
     def measure(self, with_etcd: bool) -> None:
         require_peer_load(self.name)
-        for case, share in SHARES.items():
-            objects = max(MIN_OBJECTS, round(share * self.options.gigabytes * GB / MEAN_OBJECT_BYTES))
+        for case in self.sizes:
+            objects = max(MIN_OBJECTS, round(SHARES[case] * self.options.gigabytes * GB / MEAN_OBJECT_BYTES))
             with contextlib.ExitStack() as stack:
                 for system in self.start_systems(stack, with_etcd):
                     self.progress(f"{self.name}: {objects:,} objects, {system.name} ...")
                     self.note(case, system, self.measure_member(case, Member(system, objects)))
                     stack.close()
+            if case == SMALL:
+                self.figures[case][DEFAULT_MEMORY] = [self.measure_default_memory(objects)]
         self.summarize()
+
+    def measure_default_memory(self, objects: int) -> Figures:
+        self.progress(f"{self.name}: {objects:,} objects, {DEFAULT_MEMORY} ...")
+        with EtcdPort(self.options, size=1) as system:
+            system.cluster.enable_history("")
+            return Member(system, objects).measure(self.options.seconds)
 
     def measure_member(self, case: str, member: Member) -> Figures:
         measured = member.measure(self.options.seconds)
         self.progress(f"{self.name}: {measured['written_per_byte']:.2f} bytes written per byte")
-        if case != COLD_CASE:
+        if case != SMALL:
             return measured
         if not (cold := member.measure_cold()):
             self.say(
@@ -164,5 +173,10 @@ class Overwrites(EtcdRow):
                 for what, figure, bound, unit in bounds
             ),
             *super().verdicts(),
-            *(self.against_etcd(COLD_CASE, *one) for one in self.cold_targets),
+            *(self.against_etcd(SMALL, *one) for one in self.cold_targets),
         ]
+
+
+class SmallOverwrites(Overwrites):
+    name = "overwrites-small"
+    sizes = (SMALL,)

@@ -12,10 +12,10 @@ from typing import Any
 
 from perf import chart, tables
 from perf.kubernetes_row import EQUAL_RATE
-from perf.overwrites_row import SHARES
+from perf.overwrites_row import SHARES, SmallOverwrites
 from perf.published import RATE, measured
 from perf.rounds import median
-from perf.tables import SYSTEMS, cell, rounded
+from perf.tables import SYSTEMS, USEFUL_ETCD_CORES, cell, rounded
 from perf.volume_row import GB
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -25,9 +25,15 @@ PAGE, CHART, README = "docs/reference/benchmarks.md", "docs/images/benchmarks.sv
 GENERATED = re.compile(r"(?s)(<!-- Generated[^\n]*-->\n).*(<!-- End of the generated part. -->)")
 
 
+def programs(setup: Any) -> str:
+    return ", ".join(f"{SYSTEMS[name]} {version}" for name, version in setup["versions"].items() if name in SYSTEMS)
+
+
 def machine(setup: Any) -> str:
-    programs = ", ".join(f"{SYSTEMS[name]} {version}" for name, version in setup["versions"].items() if name in SYSTEMS)
-    return f"Measured with {programs} on {setup['cores']} cores ({setup['processor']}) with {setup['memory_gib']:.0f} GiB of RAM."
+    return (
+        f"Measured with {programs(setup)} on {setup['cores']} cores ({setup['processor']}) "
+        f"with {setup['memory_gib']:.0f} GiB of RAM."
+    )
 
 
 def conditions(setup: Any) -> str:
@@ -57,8 +63,10 @@ def notes(saved: Any) -> str:
     lines = [failures(saved)]
     if overwrites := saved["state"].get("overwrites"):
         small, large = (rounded(median(overwrites[case], "quorate", "bytes") / GB) for case in SHARES)
+        separate = "The large ones" if SmallOverwrites.name in saved["state"] else "They"
         lines.append(
-            f"The overwrites ran separately and once, on one member with {small} GB (small) or {large} GB (large)."
+            f"The overwrites ran once, on {small} GB (small) or {large} GB (large). "
+            f"{separate} are from a separate run with {programs(saved['overwrites_setup'])}."
         )
     if equal := saved["state"].get("kubernetes", {}).get(EQUAL_RATE):
         lines.append(
@@ -66,6 +74,17 @@ def notes(saved: Any) -> str:
             f"Quorate served {cell(equal, 'quorate', RATE)} and etcd {cell(equal, 'etcd', RATE)}."
         )
     return "\n".join(lines)
+
+
+def ceilings(saved: Any) -> list[str]:
+    fewest, most = USEFUL_ETCD_CORES
+    table = tables.ceilings(saved)
+    text = (
+        "**The ceilings are estimates for eight cores per node, and may be wrong by a factor of two.** "
+        "Quorate's is the rate that saturates its busiest thread (`main` is the event loop, and `etcd` the port). "
+        f"etcd's spreads its busiest node's CPU time over {fewest} to {most} cores. Disks may limit both earlier."
+    )
+    return ["### More cores", text, table] if table else []
 
 
 def volume(saved: Any) -> list[str]:
@@ -98,9 +117,10 @@ def read_result(path: pathlib.Path) -> Any:
 
 
 def read_comparison(root: pathlib.Path) -> Any:
-    saved = read_result(root / RESULT)
-    saved["state"] |= read_result(root / OVERWRITES_RESULT)["state"]
-    return saved
+    """The small overwrites of the main result take precedence over those of the separate one."""
+    saved, separate = read_result(root / RESULT), read_result(root / OVERWRITES_RESULT)
+    saved["state"]["overwrites"] = separate["state"]["overwrites"] | saved["state"].get(SmallOverwrites.name, {})
+    return saved | {"overwrites_setup": separate["setup"]}
 
 
 def generate(root: pathlib.Path) -> dict[str, str]:
@@ -111,6 +131,7 @@ def generate(root: pathlib.Path) -> dict[str, str]:
         conditions(saved["setup"]),
         tables.comparison(saved),
         notes(saved),
+        *ceilings(saved),
         *volume(saved_volume),
     ]
     return {

@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import shutil
+import ssl
 import subprocess
 import urllib.request
 from argparse import Namespace
@@ -13,10 +14,13 @@ from cluster import BIN, DIE_WITH_PARENT, ClusterError, free_ports, own_director
 from etcd_launcher import EtcdLauncher
 from perf.rounds import Figures
 from perf.systems import WARMUP_SHARE, Usage, add_cpu, figures, run
+from perf.threads import ThreadTimes
+from processes import spawn
 
 PEER_LOAD = BIN / "quorate-peer-load"
 WORKLOADS = {"get strong": "get", "get eventual": "sget"}  # The others have the same name as in `quorate bench`.
 EXTERNAL_KINDS = ("put", *WORKLOADS)  # All that a program for --etcd-load has to support.
+HTTP_URLS_FLAG = "--listen-client-http-urls"
 
 
 class Peer:
@@ -56,8 +60,9 @@ class Peer:
         shutil.rmtree(self.directory, ignore_errors=True)
 
     def spawn(self, *command: object) -> None:
+        """Like a `quorated`, the process gets its own session, and so its own share of the CPU under autogroups."""
         with open(self.directory / f"{len(self.processes)}.log", "wb") as log:
-            self.processes.append(subprocess.Popen([*DIE_WITH_PARENT, *map(str, command)], stdout=log, stderr=log))
+            self.processes.append(spawn([*DIE_WITH_PARENT, *map(str, command)], stdout=log, stderr=log))
 
     @property
     def usage(self) -> Usage:
@@ -99,7 +104,7 @@ class Peer:
             *self.generator(kind, seconds),
             *self.arguments(kind, clients, connections, seconds, keys, value_size),
         ]
-        before = self.usage.cpu()
+        threads, before = ThreadTimes(self.usage.pids), self.usage.cpu()
         out, client_cpu = run(command)
         server_cpu = self.usage.cpu() - before
         got = figures(out)
@@ -116,7 +121,14 @@ class Peer:
             server_cpu,
             client_cpu,
             seconds * (1 + WARMUP_SHARE),
+            threads,
         )
+
+
+def etcd_separates_http() -> bool:
+    """Without a separate port for HTTP, etcd serves gRPC over TLS through Go's HTTP server, which is much slower."""
+    usage = subprocess.run(["etcd", "--help"], capture_output=True, text=True, check=False)
+    return HTTP_URLS_FLAG in usage.stdout + usage.stderr
 
 
 class Etcd(Peer):
@@ -128,37 +140,76 @@ class Etcd(Peer):
     size = 3
     extra_flags: tuple[str, ...] = ()
 
+    def __init__(self, options: Namespace, tls: bool = False) -> None:
+        super().__init__(options)
+        self.certificates = self.directory / "certs" if tls else None
+        self.context: ssl.SSLContext | None = None
+        self.http_ports: dict[int, int] = {}  # By gRPC port, if they differ.
+
     def start(self) -> None:
         ports = free_ports(2 * self.size)
         self.ports: list[int] = ports[: self.size]
-        urls = [f"http://127.0.0.1:{port}" for port in ports]
-        advertised = [f"http://{self.advertised(port)}" for port in ports[self.size :]]
+        if self.certificates:
+            self.secure(self.certificates)
+        scheme = "https" if self.certificates else "http"
+        urls = [f"{scheme}://127.0.0.1:{port}" for port in ports]
+        advertised = [f"{scheme}://{self.advertised(port)}" for port in ports[self.size :]]
         members = ",".join(f"n{i}={url}" for i, url in enumerate(advertised))
         for i, (client, peer) in enumerate(zip(urls[: self.size], urls[self.size :])):
             member = EtcdLauncher(
                 self.directory / f"n{i}", client, peer, name=f"n{i}", members=members, advertised_peer_url=advertised[i]
             )
-            self.spawn(*member.command(f"--quota-backend-bytes={8 << 30}", "--log-level=error", *self.extra_flags))
+            flags = (*self.tls_flags(self.ports[i]), *self.extra_flags)
+            self.spawn(*member.command(f"--quota-backend-bytes={8 << 30}", "--log-level=error", *flags))
         wait_until(self.accepts_writes, 30, "etcd does not accept writes", interval=0.2)
+
+    def secure(self, certificates: pathlib.Path) -> None:
+        """Uses the same kind of keys as Quorate. All members share one certificate."""
+        run([BIN / "quorate", "certs", "create", certificates, "--cluster", "test", "--hosts", "1=127.0.0.1"])
+        self.context = ssl.create_default_context(cafile=certificates / "authority.crt")
+        self.context.load_cert_chain(certificates / "client.crt", certificates / "client.key")
+        if etcd_separates_http():
+            self.http_ports = dict(zip(self.ports, free_ports(self.size)))
+
+    def tls_flags(self, port: int) -> list[str]:
+        if not self.certificates:
+            return []
+        settings = (
+            f"cert-file={self.certificates}/member1.crt",
+            f"key-file={self.certificates}/member1.key",
+            f"trusted-ca-file={self.certificates}/authority.crt",
+            "client-cert-auth",
+        )
+        http = [f"{HTTP_URLS_FLAG}=https://127.0.0.1:{self.http_ports[port]}"] if self.http_ports else []
+        return [f"--{side}{setting}" for side in ("", "peer-") for setting in settings] + http
 
     def advertised(self, peer_port: int) -> str:
         return f"127.0.0.1:{peer_port}"
 
     def accepts_writes(self) -> bool:
         try:
-            return all(self.ask(port, "kv/put", b'{"key": "AA=="}') for port in self.ports)
+            return all(self.ask_member(port, "kv/put", b'{"key": "AA=="}') for port in self.ports)
         except OSError:
             return False
 
     @staticmethod
-    def ask(port: int, path: str, body: bytes = b"{}", timeout: float = 5) -> Any:
-        direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with direct.open(f"http://127.0.0.1:{port}/v3/{path}", body, timeout=timeout) as reply:
+    def ask(
+        port: int, path: str, body: bytes = b"{}", timeout: float = 5, context: ssl.SSLContext | None = None
+    ) -> Any:
+        direct = urllib.request.build_opener(
+            urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context)
+        )
+        url = f"{'https' if context else 'http'}://127.0.0.1:{port}/v3/{path}"
+        with direct.open(url, body, timeout=timeout) as reply:
             return json.load(reply)
+
+    def ask_member(self, port: int, path: str, body: bytes = b"{}") -> Any:
+        """`port` is the member's gRPC port."""
+        return self.ask(self.http_ports.get(port, port), path, body, context=self.context)
 
     def leader_port(self) -> int:
         for port in self.ports:
-            status = self.ask(port, "maintenance/status")
+            status = self.ask_member(port, "maintenance/status")
             if status.get("leader") == status["header"]["member_id"]:
                 return port
         raise ClusterError("etcd has no leader")
@@ -185,6 +236,10 @@ class Etcd(Peer):
     def preload_external(self) -> None:
         """The program of --etcd-load names its own keys. After this many random puts, few of them are missing."""
         self.load("put", 256, 8, max(2, self.options.keys / 2000))
+
+
+class SingleEtcd(Etcd):
+    size = 1
 
 
 class Redis(Peer):

@@ -3,10 +3,11 @@
 from dataclasses import dataclass
 from typing import Any
 
+from perf.cached_list_row import CACHED
 from perf.distant_row import LOCKS, PUTS, ROUND_TRIPS_MS, UPDATES, case_name
-from perf.etcd_rows import FLEET
+from perf.etcd_rows import ALL_NODES, FLEET
 from perf.kubernetes_row import EQUAL_RATE, SATURATED
-from perf.overwrites_row import SHARES
+from perf.overwrites_row import DEFAULT_MEMORY, SMALL
 from perf.rounds import Results, ratio
 
 NATIVE, PORT = "Native", "etcd port"
@@ -32,35 +33,39 @@ CPU = Metric("Server CPU (µs/op)", "server_cpu_us")
 CALL_CPU = Metric("Server CPU (ms/op)", "server_cpu_us", 1e-3)
 TIME = Metric("Time (ms)", "seconds", 1e3)
 LIST_TIME = Metric("Time (ms)", "p50_us", 1e-3)
+OBJECT_CPU = Metric("Server CPU (µs/object)", "server_cpu_us")
+LATER_LIST = Metric("Later list (s)", "list_seconds")
+PEAK_MEMORY = Metric("Peak memory, with mapped files (MiB)", "peak_resident_mib")
 OVERWRITES = (
     RATE,
     CPU,
     Metric("Bytes written per byte", "written_per_byte"),
     Metric("Database / retained data", "disk_per_byte"),
     Metric("Later gets (ops/s)", "gets_per_sec"),
-    Metric("Later list (s)", "list_seconds"),
+    LATER_LIST,
     Metric("Cold list (s)", "cold_list_seconds"),
     Metric("Cold range delete (ms)", "cold_delete_seconds", 1e3),
-    Metric("Peak memory, with mapped files (MiB)", "peak_resident_mib"),
+    PEAK_MEMORY,
 )
 
 
 @dataclass(frozen=True)
 class Workload:
-    """The chart shows the first metric. So does the README, for a headline."""
+    """The chart shows the first metric. The README shows the throughput and the CPU time of a headline."""
 
     api: str
     title: str
     path: tuple[str, ...]  # The section of the saved result, the row and possibly its case.
     metrics: tuple[Metric, ...]
     headline: bool = False
+    ceiling: bool = False  # The page estimates its throughput on more cores, as it does for each headline.
     system: str = "quorate"  # The name under which the row saves Quorate's rounds.
 
     def results(self, saved: Any) -> Results:
         """Empty if the workload was not measured."""
         for name in self.path:
             saved = saved.get(name, {})
-        return {**saved, "quorate": saved[self.system]} if saved else {}
+        return {**saved, "quorate": saved[self.system]} if self.system in saved else {}
 
 
 WORKLOADS = [
@@ -72,14 +77,15 @@ WORKLOADS = [
     Workload(NATIVE, "Linearizable gets", ("load", "strong"), (RATE, P99, CPU), headline=True),
     Workload(NATIVE, "Count, first call", ("data", "count"), (TIME,)),
     Workload(NATIVE, "Count, repeated", ("data", "count-repeated"), (TIME,)),
-    Workload(PORT, "Puts", ("state", "etcd-puts", "all nodes"), (RATE, P99, CPU), headline=True),
+    Workload(PORT, "Puts", ("state", "etcd-puts", ALL_NODES), (RATE, P99, CPU), headline=True),
     Workload(PORT, "Puts, leader only", ("state", "etcd-puts", "leader only"), (RATE,)),
     Workload(PORT, f"Puts, {FLEET}", ("state", "etcd-puts", FLEET), (RATE,)),
-    Workload(PORT, "Linearizable gets", ("state", "etcd-gets", "all nodes"), (RATE, P99, CPU), headline=True),
+    Workload(PORT, "Linearizable gets", ("state", "etcd-gets", ALL_NODES), (RATE, P99, CPU), headline=True),
     Workload(PORT, "Linearizable gets, leader only", ("state", "etcd-gets", "leader only"), (RATE,)),
     Workload(PORT, f"Linearizable gets, {FLEET}", ("state", "etcd-gets", FLEET), (RATE,)),
-    Workload(PORT, "Paged list", ("state", "etcd-list", "all nodes"), (LIST_TIME,)),
+    Workload(PORT, "Paged list", ("state", "etcd-list", ALL_NODES), (LIST_TIME,)),
     Workload(PORT, "Paged list, leader only", ("state", "etcd-list", "leader only"), (LIST_TIME,)),
+    Workload(PORT, "Cached list", ("state", "etcd-cached-list", CACHED), (OBJECT_CPU,), ceiling=True),
     *(
         Workload(PORT, case, ("state", "etcd-count", case), (CALL_CPU,))
         for case in ("count_only, first call", "count_only, repeated", "limit=1, first call", "limit=1, repeated")
@@ -92,12 +98,25 @@ WORKLOADS = [
     Workload(PORT, "Kubernetes-style events", ("state", "kubernetes", SATURATED), (EVENT_P99,)),
     Workload(PORT, "Kubernetes-style updates, equal rate", ("state", "kubernetes", EQUAL_RATE), (P99,)),
     Workload(PORT, "Kubernetes-style events, equal rate", ("state", "kubernetes", EQUAL_RATE), (EVENT_P99,)),
+    Workload(PORT, "Puts, TLS", ("state", "etcd-puts-tls", ALL_NODES), (RATE, CPU), ceiling=True),
+    Workload(PORT, "Linearizable gets, TLS", ("state", "etcd-gets-tls", ALL_NODES), (RATE, CPU), ceiling=True),
+    Workload(PORT, "Paged list, TLS", ("state", "etcd-list-tls", ALL_NODES), (LIST_TIME,)),
+    Workload(PORT, "Cached list, TLS", ("state", "etcd-cached-list-tls", CACHED), (OBJECT_CPU,), ceiling=True),
+    Workload(PORT, "Kubernetes-style updates, TLS", ("state", "kubernetes-tls", SATURATED), (RATE, CPU), headline=True),
     *(
         Workload(PORT, case_name(load, round_trip), ("state", "distant", case_name(load, round_trip)), (RATE,))
         for round_trip in ROUND_TRIPS_MS
         for load in (PUTS, LOCKS, UPDATES)
     ),
-    *(Workload(PORT, f"Overwrites, {case} database", ("state", "overwrites", case), OVERWRITES) for case in SHARES),
+    Workload(PORT, "Overwrites, small database", ("state", "overwrites", SMALL), OVERWRITES),
+    Workload(
+        PORT,
+        "Overwrites, small, default memory",
+        ("state", "overwrites", SMALL),
+        (LATER_LIST, PEAK_MEMORY),
+        system=DEFAULT_MEMORY,
+    ),
+    Workload(PORT, "Overwrites, large database", ("state", "overwrites", "large"), OVERWRITES),
 ]
 
 

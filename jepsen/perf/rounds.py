@@ -10,6 +10,11 @@ def median(results: Results, system: str, figure: str) -> float:
     return statistics.median(figures[figure] for figures in results[system])
 
 
+def usual_name(results: Results, system: str, figure: str) -> str:
+    """For a figure that is a name, such as that of the busiest thread."""
+    return statistics.mode(str(figures[figure]) for figures in results[system])
+
+
 def ratios(over: list[Figures], under: list[Figures], figure: str) -> list[float]:
     """The ratio within each round, which cancels the machine's drift. It is empty if a figure is missing or a divisor zero."""
     if not all(figures.get(figure) for figures in under) or not all(figure in figures for figures in over):

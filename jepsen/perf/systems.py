@@ -11,6 +11,7 @@ import tempfile
 import time
 
 from cluster import BIN, DIE_WITH_PARENT, Cluster, ClusterError, process_usage
+from perf.threads import ThreadTimes
 
 WARMUP_SHARE = 0.2  # of the measured time, before it
 
@@ -115,6 +116,10 @@ class Quorate:
         os.sync()  # or what is measured next waits for the disk to forget gigabytes
 
     @property
+    def directory(self):
+        return self.cluster.directory
+
+    @property
     def usage(self):
         return Usage([node.process.pid for node in self.cluster.running()])
 
@@ -140,7 +145,7 @@ class Quorate:
     def load(self, kind, clients, connections, seconds, keys=None, value_size=None, warmup_share=WARMUP_SHARE):
         """kind: "put", "get strong", "get eventual", "ycsb-a" and so on."""
         warmup = round(seconds * warmup_share, 3)
-        before = self.usage.cpu()
+        threads, before = ThreadTimes(self.usage.pids), self.usage.cpu()
         out, client_cpu = run(self.command(kind, clients, connections, seconds, keys=keys, value_size=value_size, warmup=warmup,
                                            flags=["--no-preload"]))
         server_cpu = self.usage.cpu() - before
@@ -149,7 +154,7 @@ class Quorate:
         if result["not_found"]:
             raise ClusterError(f"{kind}: {result['not_found']} keys were not found: they were not all loaded")
         return add_cpu({name: result[name] for name in ("ops_per_sec", "p50_us", "p99_us", "p999_us", "errors")}, server_cpu,
-                       client_cpu, seconds + warmup)
+                       client_cpu, seconds + warmup, threads)
 
 
 def forget_counts(system: object) -> None:
@@ -159,10 +164,11 @@ def forget_counts(system: object) -> None:
         system.usage.pause()
 
 
-def add_cpu(result, server_cpu, client_cpu, seconds):
+def add_cpu(result, server_cpu, client_cpu, seconds, threads):
     """CPU time for each operation, the warm-up's taken as many as the rate says."""
     operations = max(1, result["ops_per_sec"] * seconds)
-    return result | {"server_cpu_us": 1e6 * server_cpu / operations, "client_cpu_us": 1e6 * client_cpu / operations}
+    return result | {"server_cpu_us": 1e6 * server_cpu / operations, "client_cpu_us": 1e6 * client_cpu / operations,
+                     **threads.busiest(operations)}
 
 
 class Machine:

@@ -2,12 +2,13 @@
 
 from typing import Any
 
-from perf.published import Metric, measured
-from perf.rounds import Figures, Results, median
+from perf.published import CPU, RATE, Metric, measured
+from perf.rounds import Figures, Results, median, usual_name
 from perf.volume_row import GB, SIZES, Sizes, growth, seconds_per_gb
 from perf.volume_steps import STEPS
 
 SYSTEMS = {"quorate": "Quorate", "etcd": "etcd", "redis": "Redis"}
+USEFUL_ETCD_CORES = (4, 8)  # An assumption for a member with eight cores.
 
 
 def rounded(value: float) -> str:
@@ -51,13 +52,53 @@ def comparison(saved: Any) -> str:
 
 def headlines(saved: Any) -> str:
     lines = [
-        [workload.title, workload.api, *(cell(results, system, workload.metrics[0]) for system in ("quorate", "etcd"))]
+        [
+            workload.title,
+            workload.api,
+            *(cell(results, system, metric) for metric in (RATE, CPU) for system in ("quorate", "etcd")),
+        ]
         for workload, results in measured(saved)
         if workload.headline
     ]
-    return table(
-        ["Operations per second", "Quorate's API"], ["Quorate", f"etcd {saved['setup']['versions']['etcd']}"], lines
-    )
+    columns = [
+        "Quorate, ops/s",
+        f"etcd {saved['setup']['versions']['etcd']}, ops/s",
+        "Quorate, CPU µs/op",
+        "etcd, CPU µs/op",
+    ]
+    return table(["Workload", "Quorate's API"], columns, lines)
+
+
+def estimate(cores: int, microseconds: float) -> str:
+    """The operations per second that saturate those cores, with two significant digits."""
+    return rounded(float(f"{cores * 1e6 / microseconds:.2g}"))
+
+
+def ceiling_cells(results: Results) -> list[str]:
+    thread, node = median(results, "quorate", "busiest_thread_us"), median(results, "etcd", "busiest_node_us")
+    return [
+        f"`{usual_name(results, 'quorate', 'busiest_thread')}`",
+        rounded(thread),
+        estimate(1, thread),
+        rounded(node),
+        "–".join(estimate(cores, node) for cores in USEFUL_ETCD_CORES),
+    ]
+
+
+def ceilings(saved: Any) -> str:
+    """Returns an empty string if the result has no figures of threads."""
+    lines = [
+        [workload.api, workload.title, *ceiling_cells(results)]
+        for workload, results in measured(saved)
+        if (workload.headline or workload.ceiling) and "busiest_node_us" in results.get("etcd", [{}])[0]
+    ]
+    columns = [
+        "Its CPU (µs/op)",
+        "Estimated ceiling (ops/s)",
+        "etcd's busiest node (µs/op)",
+        "etcd's estimated ceiling (ops/s)",
+    ]
+    return table(["API", "Workload", "Quorate's busiest thread"], columns, lines) if lines else ""
 
 
 def step_cells(step: Figures | None) -> list[str]:

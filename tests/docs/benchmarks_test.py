@@ -28,7 +28,7 @@ class BenchmarkPage(unittest.TestCase):
 
     def test_the_page_shows_every_published_row(self):
         self.assertEqual(
-            {workload.path[1] for workload in published.WORKLOADS},
+            {workload.path[1] for workload in published.WORKLOADS} | {"overwrites-small"},
             {*bench.ROW_SETS["published"], "count-repeated", "overwrites"},
         )
 
@@ -43,18 +43,38 @@ class BenchmarkPage(unittest.TestCase):
         paths = (page.RESULT, page.OVERWRITES_RESULT, page.VOLUME_RESULT)
         self.assertEqual([path for path in paths if saved(path)["setup"]["quick"]], [])
 
-    def test_a_changed_result_is_reported(self):
+    def checkout_with(self, result):
         root = Path(self.enterContext(tempfile.TemporaryDirectory()))
         for path in (page.OVERWRITES_RESULT, page.VOLUME_RESULT, page.PAGE, page.CHART, page.README):
             (root / path).parent.mkdir(parents=True, exist_ok=True)
             shutil.copy(page.ROOT / path, root / path)
+        (root / page.RESULT).write_text(json.dumps(result), "utf-8")
+        return root
+
+    def test_a_changed_result_is_reported(self):
         result = saved(page.RESULT)
         for figures in result["load"]["puts"]["quorate"]:
             figures["ops_per_sec"] *= 2
             figures["errors"] = 7
-        (root / page.RESULT).write_text(json.dumps(result), "utf-8")
+        root = self.checkout_with(result)
         self.assertEqual(page.outdated(root), [page.PAGE, page.CHART, page.README])
         self.assertIn("for Quorate in `puts`", page.generate(root)[page.PAGE])
+
+    def test_the_large_overwrites_keep_their_own_version(self):
+        result = saved(page.RESULT)
+        result["setup"]["versions"]["quorate"] = "9.9.9"
+        lists = {"quorate": 8, "etcd": 4, "default memory": 2}
+        small = {name: [{"bytes": 1e8, "list_seconds": seconds}] for name, seconds in lists.items()}
+        result["state"]["overwrites-small"] = {"small": small}
+        text = page.generate(self.checkout_with(result))[page.PAGE]
+        version = saved(page.OVERWRITES_RESULT)["setup"]["versions"]["quorate"]
+        for part in (
+            "| Later list (s) | 8 | 4 | **0.5** |",
+            "default memory | Later list (s) | 2 | 4 | 2 |",
+            "| Overwrites, large database |",
+            f"The large ones are from a separate run with Quorate {version},",
+        ):
+            self.assertIn(part, text)
 
 
 class Tables(unittest.TestCase):
@@ -66,6 +86,20 @@ class Tables(unittest.TestCase):
 
     def test_a_row_that_etcd_wins_is_marked(self):
         self.assertIn("| Count, first call | Time (ms) | 400 | 100 | **0.25** |", tables.comparison(self.SLOW_COUNT))
+
+    def test_the_busiest_thread_and_node_give_the_ceilings(self):
+        ours = [{"busiest_thread": name, "busiest_thread_us": us} for name, us in (("a", 90), ("b", 30), ("b", 20))]
+        result = {"load": {"puts": {"quorate": ours, "etcd": [{"busiest_node_us": 100}]}}}
+        self.assertIn("| Puts | `b` | 30 | 33,000 | 100 | 40,000–80,000 |", tables.ceilings(result))
+        self.assertIn("estimates", page.ceilings(result)[1])
+
+    def test_a_result_without_threads_has_no_ceilings(self):
+        self.assertEqual(page.ceilings({"load": {"puts": {"quorate": [{}], "etcd": [{}]}}}), [])
+
+    def test_the_readme_shows_cpu_time_beside_throughput(self):
+        puts = {"quorate": [{"ops_per_sec": 30, "server_cpu_us": 2}], "etcd": [{"ops_per_sec": 10, "server_cpu_us": 7}]}
+        result = {"setup": {"versions": {"etcd": "3.5.0"}}, "load": {"puts": puts}}
+        self.assertIn("| Puts | Native | 30 | 10 | 2 | 7 |", tables.headlines(result))
 
     def test_the_volume_table_shows_growth_and_failures(self):
         small = {"seconds": 2, "bytes": 1e9, "peak_resident_mib": 300}

@@ -1,18 +1,23 @@
 """The benchmark's workloads do what they claim, and failures never count as results."""
 
 import json
+import os
 import unittest
+from argparse import Namespace
+from collections import Counter
 from unittest import mock
 
 import bench
 from cluster import Cluster, ClusterError
-from perf import conditions, range_rows, rounds, volume_row
+from perf import conditions, kubernetes_row, peers, range_rows, rounds, volume_row
 from perf.command import Command
 from perf.count_row import EtcdCount
-from perf.etcd_rows import EtcdPuts, parse_round
+from perf.etcd_rows import EtcdPort, EtcdPuts, Load, cpu_ratios, parse_round, run_load, summary
 from perf.history_rows import HistorySoak
-from perf.kubernetes_row import EQUAL_RATE, SATURATED, Kubernetes, equal_rate, parse_updates
+from perf.kubernetes_row import EQUAL_RATE, SATURATED, Kubernetes, Updates, equal_rate, parse_updates
 from perf.overwrites_row import Overwrites
+from perf.systems import run
+from perf.threads import ThreadTimes, thread_nanoseconds
 from perf.volume_steps import STEPS
 
 
@@ -87,6 +92,76 @@ class EtcdApi(unittest.TestCase):
         self.assertEqual(
             [verdict.what for verdict in row.verdicts() if verdict.missed], ["all nodes: server CPU / etcd"]
         )
+
+
+class SecureLoads(unittest.TestCase):
+    def setUp(self):
+        self.system = self.enterContext(EtcdPort(Namespace(dir=None, baseline=None), size=1, tls=True))
+        self.system.cluster.enable_history("")
+
+    def test_a_saturated_round_does_a_fixed_amount_of_work(self):
+        with mock.patch.object(kubernetes_row, "OBJECTS", 200):
+            run(Updates(clients=2).command(self.system, 0))
+            measured = run_load(self.system, Updates(clients=20).command(self.system, 0.01), parse_updates)
+        work = [measured[name] for name in ("operations", "counts", "lists", "leases", "compactions")]
+        self.assertEqual(work, [1500, 10, 1, 1, 1])
+
+    def test_a_failed_call_or_handshake_fails_the_load(self):
+        listing = Load("object-list", 1, 0, 10, 1)
+        with self.assertRaisesRegex(ClusterError, "wrong size or count"):
+            run(listing.command(self.system, 1))
+        with Cluster(1) as other, self.assertRaisesRegex(ClusterError, "handshake"):
+            self.system.certificates = other.secure()
+            run(listing.command(self.system, 1))
+
+
+class Peers(unittest.TestCase):
+    def peer(self, kind, *arguments):
+        peer = kind(Namespace(dir=None), *arguments)
+        self.addCleanup(peer.stop)
+        return peer
+
+    def test_each_server_gets_its_own_session(self):
+        peer = self.peer(peers.Redis)
+        peer.spawn("sleep", 60)
+        self.assertEqual(os.getsid(peer.processes[0].pid), peer.processes[0].pid)
+
+    def flags(self, tls, separates_http):
+        etcd = self.peer(peers.SingleEtcd, tls)
+        with (
+            mock.patch.object(peers, "etcd_separates_http", return_value=separates_http),
+            mock.patch.object(etcd, "accepts_writes"),
+            mock.patch.object(etcd, "spawn") as spawn,
+        ):
+            etcd.start()
+        return " ".join(spawn.call_args.args)
+
+    def test_a_secure_etcd_uses_tls_for_clients_and_members(self):
+        flags = self.flags(tls=True, separates_http=True)
+        self.assertNotIn("http://", flags)
+        self.assertLessEqual({"--client-cert-auth", "--peer-client-cert-auth"}, set(flags.split()))
+
+    def test_etcd_gets_an_http_port_only_with_tls_and_if_it_knows_the_flag(self):
+        cases = ((True, True), (True, False), (False, True))
+        self.assertEqual([peers.HTTP_URLS_FLAG in self.flags(*case) for case in cases], [True, False, False])
+
+
+class Threads(unittest.TestCase):
+    def test_only_the_time_since_the_start_counts(self):
+        before = Counter({(1, 1, "main"): 90_000, (2, 3, "exited"): 70_000})
+        after = Counter({(1, 1, "main"): 98_000, (1, 4, "read"): 6000, (2, 5, "new"): 10_000})
+        with mock.patch("perf.threads.thread_nanoseconds", side_effect=[before, after]):
+            busiest = ThreadTimes([1, 2]).busiest(2)
+        self.assertEqual(busiest, {"busiest_thread": "new", "busiest_thread_us": 5, "busiest_node_us": 7})
+
+    def test_the_first_thread_of_a_process_is_called_main(self):
+        self.assertIn((os.getpid(), os.getpid(), "main"), thread_nanoseconds([os.getpid()]))
+
+    def test_the_report_names_the_thread_and_compares_the_builds(self):
+        costs = {"quorate": 1, "baseline": 2, "etcd": 4}
+        results = {name: [{"server_cpu_us": cost, "busiest_thread": "read"}] for name, cost in costs.items()}
+        self.assertEqual(summary(results, "baseline"), "server_cpu_us 2  busiest_thread read")
+        self.assertEqual(cpu_ratios(results), "quorate / baseline 0.5  quorate / etcd 0.25  baseline / etcd 0.5")
 
 
 def missed_targets(row_type, figures):
