@@ -9,6 +9,7 @@
 
 #include "client/net/silence_probe.h"
 #include "client/proto/receipt.h"
+#include "client/tls/pipe_listener.h"
 
 namespace quorate::internal {
 
@@ -74,8 +75,7 @@ Connection::Connection(const Strand& strand, ConnectionOwner& owner, std::weak_p
       guard_(std::move(guard)),
       settings_(std::move(settings)),
       stream_(tls::Stream::Socket(strand.executor())),
-      timer_(strand.executor()),
-      in_(kReadBytes) {}
+      timer_(strand.executor()) {}
 
 Connection::~Connection() = default;
 
@@ -106,16 +106,29 @@ std::chrono::milliseconds Connection::ConnectTimeout() const {
 void Connection::Dial() {
   StartPhase(ConnectTimeout());
   last_used_ = phase_started_;
-  const Parsed<HostPort> address = ParseHostPort(settings_.dial_address);
-  if (!address || !ParseHostPort(settings_.address)) {
-    strand_.Post([self = shared_from_this()] {
-      if (const auto keep = self->guard_.lock()) {
-        self->Break(ErrorCode::kCannotConnect, "not a host:port address");
-      }
-    });
-    return;
+  if (const auto listener = tls::PipeListener::Find(strand_.loop(), settings_.address)) {
+    return ConnectInProcess(*listener);
   }
+  const Parsed<HostPort> address = ParseHostPort(settings_.dial_address);
+  if (!address || !ParseHostPort(settings_.address)) return FailDial("not a host:port address");
   Connect(*address);
+}
+
+void Connection::FailDial(const char* reason) {
+  strand_.Post([self = shared_from_this(), reason] {
+    if (const auto keep = self->guard_.lock()) self->Break(ErrorCode::kCannotConnect, reason);
+  });
+}
+
+// The handshake is posted, so that the owner gets no call from Dial() and may still Claim() it.
+void Connection::ConnectInProcess(tls::PipeListener& listener) {
+  std::optional<tls::Stream> stream = listener.Connect(strand_.executor());
+  if (!stream) return FailDial("the node is starting or shutting down");
+  stream_ = *std::move(stream);
+  strand_.Post([self = shared_from_this()] {
+    const auto keep = self->guard_.lock();
+    if (keep && self->state_ == State::kDialling) self->Greet();
+  });
 }
 
 // The phase's timer reports a timeout, so the dialer's own is slightly longer.
@@ -132,6 +145,7 @@ void Connection::Connect(HostPort address) {
 
 void Connection::OnConnected(Dialer::Socket connected) {
   stream_ = tls::Stream(std::move(connected));
+  in_.resize(kReadBytes);
   error_code ignored;
   tls::Stream::Socket& socket = stream_.socket();
   socket.set_option(asio::ip::tcp::no_delay(true), ignored);
@@ -338,6 +352,10 @@ void Connection::CheckSilence() {
 
 void Connection::CheckSocketForProgress(TimePoint now) {
   if (now - last_heard_ < kSilenceCheckInterval) return;
+  if (const tls::PipeEnd* pipe = stream_.pipe()) {
+    if (pipe->has_input()) silence_.OnReceived();
+    return;
+  }
   const auto counters = portability::ReadTcpCounters(stream_.socket().native_handle());
   // Unread bytes show that this process was the slow one.
   error_code ignored;
@@ -380,6 +398,7 @@ void Connection::BreakIfDead(TimePoint now) {
   // After an orderly close, TCP could still deliver these requests, behind their successors.
   error_code ignored;
   stream_.socket().set_option(asio::socket_base::linger(true, 0), ignored);
+  if (tls::PipeEnd* pipe = stream_.pipe()) pipe->Reset();
   CloseSocket();
   owner_.OnBroken(*this, {.code = ErrorCode::kConnectionLost,
                           .text = "answers only on new connections",
@@ -399,6 +418,7 @@ void Connection::ScheduleFlush() {
 
 void Connection::Flush() {
   if (state_ == State::kBroken || write_active_ || out_.empty()) return;
+  if (stream_.pipe() != nullptr) return FlushToPipe();
   writing_.swap(out_);
   error_code error;
   const std::size_t written = stream_.write_some(writing_.data(), writing_.size(), error);
@@ -429,14 +449,46 @@ void Connection::FlushRest(std::size_t written) {
                     });
 }
 
+void Connection::FlushToPipe() {
+  tls::PipeEnd& pipe = *stream_.pipe();
+  if (pipe.TrySend(out_)) {
+    stream_handed_over_ = stream_queued_;
+    Empty(out_);
+  }
+  pipe_backlog_ = pipe.backlog();
+  if (pipe_backlog_ == 0 && out_.empty()) return;
+  write_active_ = true;
+  pipe.Await(tls::PipeEnd::Event::kRoom, weak_from_this(), [this] {
+    write_active_ = false;
+    pipe_backlog_ = 0;
+    if (const auto keep = guard_.lock()) Flush();
+  });
+}
+
 // Reading.
 
 void Connection::Read() {
+  if (tls::PipeEnd* pipe = stream_.pipe()) {
+    return pipe->Await(tls::PipeEnd::Event::kInput, weak_from_this(), [this] {
+      const auto keep = guard_.lock();
+      if (keep && state_ != State::kBroken) ReadPipe();
+    });
+  }
   stream_.async_read_some(asio::buffer(in_.data() + in_end_, in_.size() - in_end_),
                           [self = shared_from_this()](const error_code& error, std::size_t bytes) {
                             const auto keep = self->guard_.lock();
                             if (keep && self->state_ != State::kBroken) self->OnRead(error, bytes);
                           });
+}
+
+// The replies are parsed in the node's own buffer.
+void Connection::ReadPipe() {
+  error_code error;
+  std::string received = stream_.pipe()->Take(error);
+  const std::size_t bytes = received.size();
+  received.insert(0, in_, 0, in_end_);
+  in_.swap(received);
+  OnRead(error, bytes);
 }
 
 void Connection::OnRead(const error_code& error, std::size_t bytes) {
@@ -514,6 +566,10 @@ void Connection::MakeRoom(std::size_t needed) {
     std::memmove(in_.data(), in_.data() + in_begin_, unread);
     in_begin_ = 0;
     in_end_ = unread;
+  }
+  if (stream_.pipe() != nullptr) {
+    if (unread == 0) std::string().swap(in_);
+    return;
   }
   if (needed > in_.size()) in_.resize(needed);
   if (unread == 0 && in_.size() > kKeepBytes) {

@@ -20,6 +20,10 @@
 #include "client/net/silence_detector.h"
 #include "client/net/tls_dialer.h"
 
+namespace quorate::tls {
+class PipeListener;
+}
+
 namespace quorate::internal {
 
 class SilenceProbe;
@@ -140,7 +144,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool HasRoom(std::size_t bytes) const { return held_bytes() + bytes <= max_pending_bytes_; }
   // In flight, or queued for a call that was abandoned meanwhile: while a node does not read, these
   // would grow without limit.
-  std::size_t held_bytes() const { return std::max(pending_bytes_, out_.size() + writing_.size()); }
+  std::size_t held_bytes() const {
+    return std::max(pending_bytes_, out_.size() + writing_.size() + pipe_backlog_);
+  }
   std::size_t max_pending_bytes() const { return max_pending_bytes_; }
 
   // Ready connections only. The request leaves with all others of this pass of the loop, in one
@@ -164,7 +170,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
     std::uint32_t generation = 1;  // so that the late reply to an abandoned request is told apart
   };
 
+  void FailDial(const char* reason);
   void Connect(HostPort address);
+  void ConnectInProcess(tls::PipeListener& listener);
   void OnConnected(Dialer::Socket connected);
   void Secure();
   void OnSecure(const boost::system::error_code& error);
@@ -173,6 +181,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::chrono::milliseconds ConnectTimeout() const;
   void Greet();
   void Read();
+  void ReadPipe();
   void OnRead(const boost::system::error_code& error, std::size_t bytes);
   // False: the connection broke.
   bool TakeFrames();
@@ -189,6 +198,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void MakeRoom(std::size_t needed);
   void ScheduleFlush();
   void FlushRest(std::size_t written);
+  void FlushToPipe();
   void Break(ErrorCode code, std::string text, ErrorCause cause = ErrorCause::kNone,
              std::optional<ErrorCode> because = {});
   void CloseSocket();
@@ -232,12 +242,13 @@ class Connection : public std::enable_shared_from_this<Connection> {
   TimePoint last_used_{};
 
   // Received and not yet parsed: in_[in_begin_, in_end_).
-  std::vector<char> in_;
+  std::string in_;
   std::size_t in_begin_ = 0;
   std::size_t in_end_ = 0;
 
   std::string out_;      // queued
   std::string writing_;  // being written
+  std::size_t pipe_backlog_ = 0;  // replaces writing_ for a pipe
   bool write_active_ = false;
   bool flush_scheduled_ = false;
   std::uint64_t stream_queued_ = 0;       // bytes ever appended to out_

@@ -219,6 +219,8 @@ error_code Stream::Session::ToErrorCode(int result) {
 Stream::Stream(Socket socket) : socket_(std::move(socket)) {}
 Stream::Stream(Socket socket, std::unique_ptr<Session> session)
     : socket_(std::move(socket)), session_(std::move(session)), ready_(false) {}
+Stream::Stream(const executor_type& executor, std::unique_ptr<PipeEnd> pipe)
+    : socket_(executor), pipe_(std::move(pipe)) {}
 Stream::~Stream() = default;
 Stream::Stream(Stream&& other) noexcept = default;
 Stream& Stream::operator=(Stream&& other) noexcept = default;
@@ -395,7 +397,16 @@ std::size_t Stream::WriteSecure(const void* data, std::size_t size, error_code& 
   return total;
 }
 
+ssize_t Stream::Discard(void* data, std::size_t size) {
+  if (pipe_ == nullptr) return portability::TryReceive(socket_.native_handle(), data, size);
+  error_code error;
+  const std::size_t dropped = pipe_->Take(error).size();
+  errno = EAGAIN;
+  return error == errors::would_block ? -1 : static_cast<ssize_t>(dropped);
+}
+
 void Stream::ShutdownSend() {
+  if (pipe_ != nullptr) return pipe_->ShutdownSend();
   if (const OpenSslUse openssl; openssl && session_ != nullptr && ready_) {
     ERR_clear_error();
     SSL_shutdown(session_->ssl.get());
@@ -405,6 +416,7 @@ void Stream::ShutdownSend() {
 }
 
 void Stream::Close() {
+  if (pipe_ != nullptr) return pipe_->Close();
   error_code ignored;
   socket_.close(ignored);
   if (session_ == nullptr) return;

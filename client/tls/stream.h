@@ -1,7 +1,8 @@
 // client/tls has TLS connections and certificate handling for the client, the server and the tools.
 // Reading order:
 //
-//   stream.h              this file: a TCP connection with one interface for plaintext and TLS
+//   stream.h              this file: a connection with one interface for plaintext and TLS
+//   pipe.h                a connection inside one process. pipe_listener.h opens it
 //   credentials.h         loads and reloads the CA, certificate and key files
 //   certificate.h         the identity in a certificate, and which identities are accepted
 //   revocation.h          certificate revocation lists
@@ -27,6 +28,7 @@
 
 #include "client/common/portability.h"
 #include "client/tls/credentials.h"
+#include "client/tls/pipe.h"
 
 namespace quorate::tls {
 
@@ -46,6 +48,8 @@ class Stream {
 
   // A plaintext stream.
   explicit Stream(Socket socket);
+  // A stream inside this process. Its socket is not open, so its owner sends and waits with pipe().
+  Stream(const executor_type& executor, std::unique_ptr<PipeEnd> pipe);
   ~Stream();
   Stream(Stream&& other) noexcept;
   Stream& operator=(Stream&& other) noexcept;
@@ -64,6 +68,8 @@ class Stream {
 
   Socket& socket() { return socket_; }
   const Socket& socket() const { return socket_; }
+  // Null for a TCP connection.
+  PipeEnd* pipe() const { return pipe_.get(); }
   executor_type get_executor() { return socket_.get_executor(); }
 
   // The handshake must complete before any read or write. A plaintext stream needs none.
@@ -90,6 +96,7 @@ class Stream {
   // Both transfer as many bytes as possible without blocking. If that is none, `error` is
   // would_block, eof or the reason why the stream broke.
   std::size_t read_some(void* data, std::size_t size, error_code& error) {
+    if (pipe_ != nullptr) return pipe_->Read(data, size, error);
     if (session_ != nullptr) return ReadSecure(data, size, error);
     return ToByteCount(portability::TryReceive(socket_.native_handle(), data, size), size, error);
   }
@@ -103,9 +110,7 @@ class Stream {
   // True if only part of a TLS record has arrived. A record can be read only when it is complete.
   bool has_partial_record() const;
   // Reads raw bytes without decrypting them. Returns the result of recv(), so 0 means end of input.
-  ssize_t Discard(void* data, std::size_t size) {
-    return portability::TryReceive(socket_.native_handle(), data, size);
-  }
+  ssize_t Discard(void* data, std::size_t size);
   // Tells the other side that nothing more will be written.
   void ShutdownSend();
   void Close();
@@ -202,6 +207,7 @@ class Stream {
 
   Socket socket_;
   std::unique_ptr<Session> session_;  // null for plaintext
+  std::unique_ptr<PipeEnd> pipe_;     // null for TCP
   bool network_trusted_ = false;
   bool ready_ = true;
   bool has_buffered_data_ = false;

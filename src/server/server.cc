@@ -120,7 +120,17 @@ storage::Status Server::StartHttp() {
   http_router_ = std::make_unique<HttpRouter>(
       HttpRouter::Deps{options_, security_, loop_.io(), http_.io(), http_.load(), progress_,
                        listeners_.client->bound(), forwarding_});
+  CreatePipeListener();
   return http_.Start(std::move(listeners_.http), security_);
+}
+
+// The gateways reach this node in memory. So does the forwarding probe, which tests their path.
+void Server::CreatePipeListener() {
+  pipes_ = std::make_shared<tls::PipeListener>(
+      loop_.io(), http_router_->client_options().endpoints.front(), security_.authenticates());
+  pipes_->OfferTo(loop_.io());
+  pipes_->OfferTo(http_.io());
+  if (etcd_) pipes_->OfferTo(etcd_->io());
 }
 
 // Recovery runs on its own thread while this one answers health probes. A supervisor would kill a
@@ -272,7 +282,7 @@ storage::Status Server::StartServing() {
   });
   auto status = transport_->Start(std::move(listeners_.peer));
   UpdatePeerRoutes();
-  if (status) status = service_->Start(std::move(listeners_.client));
+  if (status) status = service_->Start(std::move(listeners_.client), pipes_);
   if (!status) return status;
   http_router_->OnServing(
       {*replica_, *service_, *monitor_, [this] { return shutdown_->started(); }});

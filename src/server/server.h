@@ -21,6 +21,7 @@
 #include <memory>
 #include <string>
 
+#include "client/tls/pipe_listener.h"
 #include "src/etcd_api/dev_history.h"
 #include "src/http_api/health/forwarding_probe.h"
 #include "src/memory/pool.h"
@@ -80,6 +81,7 @@ class Server final : private Host {
   // The steps of startup, in order.
   storage::Status Bind();
   storage::Status StartHttp();
+  void CreatePipeListener();
   storage::Status RecoverWhileServingHttp();
   void CreateReplica();
   void CreateForwardingProbe();
@@ -167,7 +169,8 @@ class Server final : private Host {
   std::unique_ptr<etcd_api::DevHistory> dev_history_;  // only with --dev
   std::atomic<bool> awaits_dev_history_ = false;       // The HTTP thread reads it.
 
-  std::unique_ptr<HttpRouter> http_router_;  // created before recovery
+  std::unique_ptr<HttpRouter> http_router_;   // created before recovery
+  std::shared_ptr<tls::PipeListener> pipes_;  // the same
 
   raft::Position routed_configuration_;  // of the configuration behind the current routes
   raft::Time next_sweep_{0};

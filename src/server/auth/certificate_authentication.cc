@@ -7,11 +7,18 @@
 #include "storage/state/access/access_control.h"
 
 namespace quorate::server {
+namespace {
+
+// The gateways use pipes. The console uses TCP, because it also diagnoses the client port.
+bool IsOwnConnection(const tls::Stream& stream) {
+  return stream.pipe() != nullptr || IsFromThisProcess(stream.socket());
+}
+
+}  // namespace
 
 void AuthenticateByCertificate(Client& client, const wire::HelloRequest& hello) {
   const tls::Stream& stream = client.connection->stream();
-  const bool is_own =
-      !stream.secure() && stream.confidential() && IsFromThisProcess(stream.socket());
+  const bool is_own = !stream.secure() && stream.confidential() && IsOwnConnection(stream);
   client.user =
       is_own ? std::string(storage::AccessPolicy::kPeerUser) : TransportSecurity::UserOf(stream);
   client.via_member = client.user == storage::AccessPolicy::kPeerUser && !hello.user().empty();
@@ -29,7 +36,7 @@ Validation<wire::Error> AuthenticateViaMember(Client& client, const std::string&
 bool IsPortOfMember(const Client& client) {
   const tls::Stream& stream = client.connection->stream();
   if (stream.secure()) return TransportSecurity::UserOf(stream) == storage::AccessPolicy::kPeerUser;
-  return client.memory->is_gateway() || IsFromThisProcess(stream.socket());
+  return client.memory->is_gateway() || IsOwnConnection(stream);
 }
 
 }  // namespace quorate::server

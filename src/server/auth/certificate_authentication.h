@@ -14,8 +14,9 @@ namespace quorate::server {
 // The user name that a member sends for an HTTP client without credentials.
 inline constexpr std::string_view kAnonymousViaMember = "?";
 
-// Sets Client::user to the user of the certificate, or clears it if there is no certificate. Sets
-// Client::via_member if a member's hello names a user. The client must be connected.
+// Sets Client::user to the user of the certificate, or clears it if there is no certificate. A
+// confidential connection from this process counts as a member's. Sets Client::via_member if a
+// member's hello names a user. The client must be connected.
 void AuthenticateByCertificate(Client& client, const wire::HelloRequest& hello);
 
 // Accepts a user name without a password, and sets Client::user. Only a member may send one,

@@ -24,18 +24,25 @@ ClientAcceptor::ClientAcceptor(Deps deps)
     : deps_(std::move(deps)),
       sockets_(std::make_shared<memory::Account>(deps_.pools.clients, memory::Port::kSockets)) {}
 
-storage::Status ClientAcceptor::Start(std::unique_ptr<Listener> listener) {
+storage::Status ClientAcceptor::Start(std::unique_ptr<Listener> listener,
+                                      std::shared_ptr<tls::PipeListener> pipes) {
   listener_ = std::move(listener);
+  pipes_ = std::move(pipes);
+  pipes_->Start([this](tls::Stream stream) { Accept(std::move(stream)); });
   return listener_->Start([this](boost::asio::ip::tcp::socket socket) {
-    ++deps_.metrics.connections_accepted;
-    const bool has_capacity = deps_.clients.EvictStalledHandshakes();
-    if (has_capacity) TuneSocket(socket, kClientAckTimeout);
-    auto connection = std::make_shared<Connection>(
-        deps_.loop, deps_.security.Accept(std::move(socket), TransportSecurity::Port::kClients),
-        wire::kMaxClientFrameBytes);
-    if (!has_capacity) return Reject(*connection);
-    connection->Start(*Register(connection));
+    Accept(deps_.security.Accept(std::move(socket), TransportSecurity::Port::kClients));
   });
+}
+
+void ClientAcceptor::Accept(tls::Stream stream) {
+  ++deps_.metrics.connections_accepted;
+  const bool has_capacity = deps_.clients.EvictStalledHandshakes();
+  const bool is_pipe = stream.pipe() != nullptr;
+  if (has_capacity && !is_pipe) TuneSocket(stream.socket(), kClientAckTimeout);
+  auto connection = std::make_shared<Connection>(
+      deps_.loop, std::move(stream), wire::kMaxClientFrameBytes, is_pipe ? pipes_->address() : "");
+  if (!has_capacity) return Reject(*connection);
+  connection->Start(*Register(connection));
 }
 
 void ClientAcceptor::Adopt(const std::shared_ptr<Connection>& connection,
@@ -54,6 +61,7 @@ void ClientAcceptor::Adopt(const std::shared_ptr<Connection>& connection,
 
 void ClientAcceptor::Stop() {
   if (listener_) listener_->Stop();
+  if (pipes_) pipes_->Stop();
 }
 
 std::shared_ptr<ClientConnection> ClientAcceptor::Register(std::shared_ptr<Connection> connection) {

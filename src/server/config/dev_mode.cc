@@ -38,7 +38,7 @@ bool MayHaveUsersWithoutTls(const ServerOptions& options) {
     const auto parsed = boost::asio::ip::make_address(address.host, not_an_address);
     return not_an_address ? address.host == "localhost" : parsed.is_loopback();
   };
-  // A gateway is recognized by its socket, so it must dial its node directly.
+  // The console is recognized by its socket, so it must dial its node directly.
   return options.dev && !options.tls.enabled() && options.http_api_routes.empty() &&
          is_loopback(options.client_address) && is_loopback(options.peer_address) &&
          is_loopback(options.http_address) &&

@@ -41,7 +41,7 @@ class HttpRouter {
     boost::asio::io_context& http_io;
     HttpLoad& load;
     const StartupProgress& progress;
-    // The bound address of this node's client port, to which /v1/ connects.
+    // The bound address of this node's client port.
     boost::asio::ip::tcp::endpoint client_endpoint;
     std::shared_ptr<const ForwardingTable> forwarding;
   };

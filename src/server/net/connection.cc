@@ -52,8 +52,12 @@ void ShrinkBuffer(std::string& buffer, std::size_t keep) {
 
 }  // namespace
 
-Connection::Connection(Loop& loop, tls::Stream stream, std::size_t max_frame_bytes)
-    : loop_(loop), stream_(std::move(stream)), max_frame_bytes_(max_frame_bytes) {
+Connection::Connection(Loop& loop, tls::Stream stream, std::size_t max_frame_bytes,
+                       std::string pipe_address)
+    : loop_(loop),
+      stream_(std::move(stream)),
+      pipe_address_(std::move(pipe_address)),
+      max_frame_bytes_(max_frame_bytes) {
   boost::system::error_code ignored;
   stream_.socket().native_non_blocking(true, ignored);
 }
@@ -115,6 +119,7 @@ std::string& Connection::Output() {
 
 Connection::Written Connection::WriteSome() {
   if (write_armed_) return Written::kBlocked;
+  if (tls::PipeEnd* pipe = stream_.pipe()) return WriteToPipe(*pipe);
   while (written_ < output_.size()) {
     const std::size_t sent =
         stream_.write_some(output_.data() + written_, output_.size() - written_, error_);
@@ -127,6 +132,19 @@ Connection::Written Connection::WriteSome() {
   }
   EmptyBuffer(output_, keep_capacity_);
   written_ = 0;
+  has_backlog_ = false;
+  return Written::kAll;
+}
+
+Connection::Written Connection::WriteToPipe(tls::PipeEnd& pipe) {
+  const std::size_t bytes = output_.size();
+  if (bytes > 0 && pipe.TrySend(output_)) {
+    EmptyBuffer(output_, keep_capacity_);
+    total_written_ += bytes;
+    last_progress_ = BootTime();
+  }
+  pipe_backlog_ = pipe.backlog();
+  if (queued_bytes() > 0) return Written::kBlocked;
   has_backlog_ = false;
   return Written::kAll;
 }
@@ -144,7 +162,7 @@ void Connection::Account() {
     if (buffer.capacity() <= std::string().capacity()) return 0;
     return std::min(buffer.capacity(), buffer.size() + keep_capacity_);
   };
-  charge_.Resize(std::max(resident(partial_), reserved_frame_) + resident(output_));
+  charge_.Resize(std::max(resident(partial_), reserved_frame_) + resident(output_) + pipe_backlog_);
 }
 
 void Connection::ReleaseBuffers() {
@@ -155,8 +173,9 @@ void Connection::ReleaseBuffers() {
 
 void Connection::ObserveReader(raft::Time now) {
   if (!has_backlog_) return;
+  const auto in_transit = stream_.pipe() != nullptr ? pipe_backlog_ : Stats().unacknowledged_bytes;
   // Only the second number includes the overhead of TLS, so the difference may be negative.
-  const auto delivered = static_cast<std::int64_t>(total_written_ - Stats().unacknowledged_bytes);
+  const auto delivered = static_cast<std::int64_t>(total_written_ - in_transit);
   if (reader_.Observe(delivered, now)) last_progress_ = now;
 }
 
@@ -193,18 +212,26 @@ void Connection::ArmWrite() {
     Account();
   }
   write_armed_ = true;
-  stream_.socket().async_wait(Tcp::socket::wait_write,
-                              [self = shared_from_this()](const boost::system::error_code&) {
-                                self->write_armed_ = false;
-                                self->Flush();
-                              });
+  if (tls::PipeEnd* pipe = stream_.pipe()) {
+    return pipe->Await(tls::PipeEnd::Event::kRoom, weak_from_this(), [this] { OnWritable(); });
+  }
+  stream_.socket().async_wait(
+      Tcp::socket::wait_write,
+      [self = shared_from_this()](const boost::system::error_code&) { self->OnWritable(); });
+}
+
+void Connection::OnWritable() {
+  write_armed_ = false;
+  Flush();
 }
 
 void Connection::ArmRead() {
   if (read_armed_ || state_ == State::kClosed) return;
   read_armed_ = true;
+  if (tls::PipeEnd* pipe = stream_.pipe()) {
+    return pipe->Await(tls::PipeEnd::Event::kInput, weak_from_this(), [this] { OnReadable(); });
+  }
   const auto read = [self = shared_from_this()](const boost::system::error_code&) {
-    self->read_armed_ = false;
     self->OnReadable();
   };
   const bool wait = !stream_.has_buffered_data() || state_ != State::kOpen;
@@ -213,6 +240,7 @@ void Connection::ArmRead() {
 }
 
 void Connection::OnReadable() {
+  read_armed_ = false;
   if (state_ == State::kClosed || (paused_ && state_ == State::kOpen)) return;
   const std::span<char> buffer = loop_.receive_buffer();
   if (state_ != State::kOpen) {
@@ -328,6 +356,7 @@ void Connection::Close() {
   std::string().swap(partial_);
   std::string().swap(output_);
   written_ = 0;
+  pipe_backlog_ = 0;
   reserved_frame_ = 0;
   Account();
 }
@@ -366,6 +395,7 @@ void Connection::EnlargeSendBuffer() {
 }
 
 std::string Connection::RemoteAddress() const {
+  if (stream_.pipe() != nullptr) return pipe_address_;
   boost::system::error_code error;
   const auto endpoint = stream_.socket().remote_endpoint(error);
   if (error) return "unknown";

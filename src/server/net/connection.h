@@ -1,5 +1,5 @@
-// One TCP connection that carries frames: the only place that reads and writes sockets of clients
-// and peers.
+// One connection that carries frames, over TCP or a pipe: the only place that reads and writes the
+// streams of clients and peers.
 #pragma once
 
 #include <cstddef>
@@ -48,8 +48,8 @@ class ConnectionEvents {
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
   // `max_frame_bytes` limits the `length` field of what the other side sends. `stream` must be
-  // open.
-  Connection(Loop& loop, tls::Stream stream, std::size_t max_frame_bytes);
+  // open. A pipe has no address of its own, and reports `pipe_address`.
+  Connection(Loop& loop, tls::Stream stream, std::size_t max_frame_bytes, std::string pipe_address = {});
 
   // Before Start(). Charges incomplete frames and unsent output, which by default are not counted.
   void ChargeTo(std::shared_ptr<memory::Account> account) {
@@ -69,7 +69,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   // Append frames here; they are written at the end of the loop's pass.
   std::string& Output();
-  std::size_t queued_bytes() const { return output_.size() - written_; }
+  std::size_t queued_bytes() const { return output_.size() - written_ + pipe_backlog_; }
   // Counts what has been appended before the end of the pass does.
   void Account();
   // For the loop, at the end of a pass. May end in OnDrained() or OnClosed().
@@ -94,7 +94,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   // Since when the other side has not taken the output; nothing if none waits for it.
   std::optional<raft::Time> blocked_since() const {
-    if (!write_armed_ || output_.empty()) return std::nullopt;
+    if (!write_armed_ || queued_bytes() == 0) return std::nullopt;
     return last_progress_;
   }
   // When the last byte of a frame, or of a TLS record, came that is still incomplete; nothing if
@@ -132,11 +132,13 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   bool has_part() const { return !partial_.empty() || discarding_ > 0 || stream_.has_partial_record(); }
   Written WriteSome();
+  Written WriteToPipe(tls::PipeEnd& pipe);
   void BeginWhen(boost::asio::ip::tcp::socket::wait_type possible);
   void Refuse();
   void ArmRead();
   void ArmWrite();
   void OnReadable();
+  void OnWritable();
   void Consume(std::string_view received);
   std::size_t ReadLimit(std::size_t most);
   void ReserveFrame();
@@ -147,6 +149,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   Loop& loop_;
   tls::Stream stream_;
+  const std::string pipe_address_;
   std::size_t max_frame_bytes_;
   ConnectionEvents* events_ = nullptr;
   State state_ = State::kOpen;
@@ -158,6 +161,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::string output_;
   std::size_t keep_capacity_ = kDefaultKeptBytes;
   std::size_t written_ = 0;  // of output_
+  std::size_t pipe_backlog_ = 0;  // output that has moved into the pipe, and is still charged here
   std::uint64_t total_written_ = 0;
   std::uint64_t total_read_ = 0;
   boost::system::error_code error_;  // why nothing more could be written

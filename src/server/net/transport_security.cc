@@ -96,6 +96,7 @@ std::string TransportSecurity::UserOf(const tls::Stream& stream) {
 
 Validation<const char*> TransportSecurity::ValidateEncryption(const tls::Stream& stream) const {
   if (credentials_ == nullptr || stream.secure() || options_.allow_plaintext) return {};
+  if (stream.pipe() != nullptr) return {};
   return tl::make_unexpected("this port requires TLS, but the connection is plaintext");
 }
 
@@ -130,7 +131,7 @@ Validation<> TransportSecurity::ValidateMemberId(const tls::Stream& stream,
 
 Validation<const char*> TransportSecurity::ValidateForUsers(
     const storage::AccessPolicy* access) const {
-  if (access == nullptr || !access->enforced || enabled() || options_.trusts_network) return {};
+  if (access == nullptr || !access->enforced || authenticates()) return {};
   return tl::make_unexpected(
       "access control is on, but nobody can authenticate without member certificates. Set "
       "--tls-authority, --tls-certificate and --tls-key on every node (docs/operations/tls.md)");

@@ -51,6 +51,8 @@ class TransportSecurity {
   static storage::Result<TransportSecurity> Open(const TlsOptions& options, raft::NodeId id);
 
   bool enabled() const { return credentials_ != nullptr; }
+  // True if this node can tell its users apart.
+  bool authenticates() const { return enabled() || options_.trusts_network; }
 
   // Wraps an accepted socket. The TLS handshake rejects bad certificates before the stream can be
   // read, but it lets plaintext through: the caller must also use one of the validators below.
@@ -58,7 +60,7 @@ class TransportSecurity {
   // The user that the other side's certificate names (storage/state/access/access_control.h).
   // Empty if it presented no certificate.
   static std::string UserOf(const tls::Stream& stream);
-  // Rejects a plaintext connection if TLS is required.
+  // Rejects a plaintext TCP connection if TLS is required.
   Validation<const char*> ValidateEncryption(const tls::Stream& stream) const;
   // ValidateEncryption(), and for an HTTP request to `path` also the need for a client certificate.
   Validation<const char*> ValidateHttpAccess(const tls::Stream& stream, std::string_view path,

@@ -91,8 +91,9 @@ Service::~Service() {
   clients_->RemoveAll();
 }
 
-storage::Status Service::Start(std::unique_ptr<Listener> listener) {
-  return acceptor_->Start(std::move(listener));
+storage::Status Service::Start(std::unique_ptr<Listener> listener,
+                               std::shared_ptr<tls::PipeListener> pipes) {
+  return acceptor_->Start(std::move(listener), std::move(pipes));
 }
 
 void Service::Adopt(const std::shared_ptr<Connection>& connection, const wire::Frame& hello) {

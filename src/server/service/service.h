@@ -44,6 +44,10 @@
 #include "src/server/peer/read_origins.h"
 #include "src/server/protocol/service_limits.h"
 
+namespace quorate::tls {
+class PipeListener;
+}
+
 namespace quorate::wire {
 class NodeStatus;
 struct Frame;
@@ -94,7 +98,8 @@ class Service {
   Service(Deps deps, const ServiceLimits& limits, memory::Pools pools);
   ~Service();
 
-  storage::Status Start(std::unique_ptr<Listener> listener);
+  storage::Status Start(std::unique_ptr<Listener> listener,
+                        std::shared_ptr<tls::PipeListener> pipes);
   // See ClientAcceptor::Adopt().
   void Adopt(const std::shared_ptr<Connection>& connection, const wire::Frame& hello);
 
