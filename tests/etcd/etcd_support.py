@@ -1,13 +1,17 @@
 """A cluster with the etcd port for a test class, and clients for it."""
 
+import http.client
 import json
 import shutil
 import ssl
 import subprocess
 
 from cluster import Cluster
-from etcd_client import GrpcClient, GrpcError, JsonClient
+from etcd_client import GrpcClient, GrpcError, JsonClient, b64
 from support import ClusterTest
+
+OBJECT = b"v" * 11_000
+OBJECTS = 400  # five pages of a scan
 
 
 def open_json(connection, path, body):
@@ -15,6 +19,27 @@ def open_json(connection, path, body):
     stream = connection.open({":method": "POST", ":scheme": "http", ":authority": "localhost", ":path": path}.items())
     connection.send(stream, json.dumps(body).encode(), True, 30)
     return stream
+
+
+def keys_under(name):
+    return {"key": f"{name}/", "range_end": f"{name}0"}
+
+
+def put_objects(client, name):
+    for put in [client.start("Put", key=f"{name}/{number:03}", value=OBJECT) for number in range(OBJECTS)]:
+        put.result()
+
+
+def start_http_list(test, port, name, context=None, login=None):
+    """Returns the response, whose body is unread."""
+    if context:
+        connection = http.client.HTTPSConnection("127.0.0.1", port, timeout=60, context=context)
+    else:
+        connection = http.client.HTTPConnection("127.0.0.1", port, timeout=60)
+    test.addCleanup(connection.close)
+    headers = {"Authorization": f"Basic {b64(login)}"} if login else {}
+    connection.request("GET", f"/v1/keys?prefix={name}/&deadline=60s", headers=headers)
+    return connection.getresponse()
 
 
 class EtcdTest(ClusterTest):

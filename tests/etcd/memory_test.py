@@ -1,17 +1,23 @@
 #!/usr/bin/env python3
 """The etcd port within a small memory budget, beside clients that send much or stop reading."""
 
+import contextlib
 import http.client
 import json
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
+import sanitizers
+from cluster import wait_until
 from etcd_client import GrpcError, b64
-from etcd_support import EtcdTest, open_json
+from etcd_support import OBJECT, OBJECTS, EtcdTest, keys_under, open_json, put_objects, start_http_list
+from metrics_support import total
 
 RESOURCE_EXHAUSTED = 8
 REFUSED_STREAM = 7
+SMALLEST_MEMORY = 384 << 20
 VALUE = b"v" * 1_000_000
 
 
@@ -204,6 +210,68 @@ class SmallBudget(EtcdTest):
         results = [one["response_range"] for one in json.loads(body)["responses"][1]["response_txn"]["responses"]]
         self.assertEqual((status, [one["count"] for one in results]), (200, ["2", "1"]))
         self.assertTrue([kv["value"] for one in results for kv in one["kvs"]] == [b64(VALUE)] * 3)
+
+
+class SlowListers(EtcdTest):
+    flags = ("--memory", str(SMALLEST_MEMORY))
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        test = cls()
+        put_objects(test.grpc(), "app")
+        test.doCleanups()
+
+    def http_list(self):
+        return start_http_list(self, self.cluster[1].http_port, "app", self.tls_context("client", "http/1.1"))
+
+    def test_the_gateways_open_no_socket_to_their_node(self):
+        node = self.cluster[1]
+        self.assertEqual(len(self.grpc().call("Range", **keys_under("app")).kvs), OBJECTS)
+        self.assertEqual(len(self.http_list().read().splitlines()), OBJECTS)
+        self.assertGreaterEqual(total(node, "quorate_connections"), 2)
+        sockets = [line.split() for line in Path("/proc/net/tcp").read_text(encoding="ascii").splitlines()[1:]]
+        established = [remote for _, _, remote, state, *_ in sockets if state == "01"]
+        self.assertNotIn(f"0100007F:{node.address[1]:04X}", established)
+
+    def test_unread_lists_stay_within_the_budget_and_block_nobody(self):
+        """Together, the lists are over twice as large as the budget."""
+        node = self.cluster[1]
+        with contextlib.ExitStack() as stalled:
+            for _ in range(10):
+                client = stalled.enter_context(contextlib.closing(self.grpc(window=65_535)))
+                for method in ("Range", "RangeStream") * 10:
+                    client.start(method, **keys_under("app"))
+                stalled.enter_context(self.http_list())
+            client = self.grpc()
+            client.call("Put", key="small", value="1")
+            self.assertEqual(len(client.call("Range", **keys_under("app"), limit=20).kvs), 20)
+        self.assertEqual(len(client.call("Range", **keys_under("app")).kvs), OBJECTS)
+        wait_until(lambda: total(node, "quorate_client_queued_bytes") == 0, 30, "replies are still queued")
+        if not sanitizers.ACTIVE:
+            status = Path(f"/proc/{node.process.pid}/status").read_text(encoding="ascii")
+            self.assertLess(int(status.split("VmHWM:")[1].split()[0]) << 10, SMALLEST_MEMORY)
+
+    def test_concurrent_lists_with_small_windows_are_complete(self):
+        def list_with_grpc():
+            client = self.grpc(window=65_535)
+            return [
+                pair.value
+                for chunk in client.start("RangeStream", **keys_under("app"))
+                for pair in chunk.range_response.kvs
+            ]
+
+        def list_with_http():
+            return [json.loads(line)["value"].encode() for line in self.http_list()]
+
+        with ThreadPoolExecutor(12) as pool:
+            lists = [pool.submit(read) for read in (list_with_grpc, list_with_http) * 6]
+            for values in lists:
+                self.assertTrue(values.result() == [OBJECT] * OBJECTS)
+
+
+class SlowListersWithTls(SlowListers):
+    tls = True
 
 
 if __name__ == "__main__":

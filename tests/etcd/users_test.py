@@ -1,17 +1,20 @@
 """Users, roles, quotas and tokens on the etcd port."""
 
+import contextlib
 import hmac
 import http.client
 import os
 import re
+import subprocess
 import time
 import unittest
 from unittest import mock
 
 import wire
-from cluster import wait_until
-from etcd_client import GrpcError, b64, prefix_end
-from etcd_support import EtcdTest
+from cluster import free_ports, wait_until
+from etcd_client import GrpcClient, GrpcError, b64, prefix_end
+from etcd_support import OBJECT, OBJECTS, EtcdTest, keys_under, put_objects, start_http_list
+from processes import BIN, DIE_WITH_PARENT, spawn
 
 WRONG_PASSWORD = (3, "etcdserver: authentication failed, invalid user ID or password")
 NO_USER = (3, "etcdserver: user name is empty")
@@ -208,6 +211,120 @@ class Users(EtcdTest):
             return re.search(r'quorate_refusals_total\{reason="OVERLOADED"} [1-9]', self.cluster[1].http("/metrics")[1])
 
         wait_until(is_over_the_limit, 30, self.cluster.logs)
+
+
+class ListPermissions:
+    """Both gateways list as their caller. A subclass provides connect() and http_list(), without a certificate."""
+
+    def enable_users(self, client):
+        put_objects(client, "app")
+        client.call("Put", key="secret/a")
+        client.call("RoleAdd", name="root")
+        client.call("UserAdd", name="root", password="root")
+        client.call("UserGrantRole", user="root", role="root")
+        client.call("AuthEnable")
+
+    def sign_in(self, name, password):
+        return self.connect(metadata={"token": self.connect().call("Authenticate", name=name, password=password).token})
+
+    def add_reader(self, name):
+        """Returns the administrator's client."""
+        root = self.sign_in("root", "root")
+        root.call("RoleAdd", name=name)
+        root.call("RoleGrantPermission", name=name, perm={"permType": "READ", **keys_under("app")})
+        root.call("UserAdd", name=name, password="first")
+        root.call("UserGrantRole", user=name, role=name)
+        return root
+
+    def assert_lists(self, client, **caller):
+        self.assertEqual([pair.value for pair in client.call("Range", **keys_under("app")).kvs], [OBJECT] * OBJECTS)
+        self.assertEqual(len(self.http_list("app", **caller).read().splitlines()), OBJECTS)
+
+    def assert_rejected(self, code, status, client, name, **caller):
+        for method in "Range", "RangeStream":
+            with self.assertRaises(GrpcError) as caught:
+                client.start(method, **keys_under(name)).receive()
+            self.assertEqual(caught.exception.code, code, caught.exception)
+        self.assertEqual(self.http_list(name, **caller).status, status)
+
+    def test_an_anonymous_caller_lists_nothing(self):
+        self.assert_lists(self.sign_in("root", "root"), login="root:root")
+        self.assert_rejected(NO_USER[0], 401, self.connect(), "app")
+
+    def test_a_user_lists_only_its_own_keys(self):
+        self.add_reader("anna")
+        client = self.sign_in("anna", "first")
+        self.assert_lists(client, login="anna:first")
+        self.assert_rejected(DENIED[0], 403, client, "secret", login="anna:first")
+
+    def test_a_revocation_affects_open_connections_and_running_lists(self):
+        root = self.add_reader("bert")
+        client = self.sign_in("bert", "first")
+        self.assert_lists(client, login="bert:first")
+        token = {"token": self.connect().call("Authenticate", name="bert", password="first").token}
+        running = self.connect(metadata=token, window=65_535).start("RangeStream", **keys_under("app"))
+        running.receive()
+        root.call("UserRevokeRole", name="bert", role="bert")
+        with self.assertRaises(GrpcError) as caught:
+            list(running)
+        self.assertEqual(caught.exception.code, DENIED[0])
+        self.assert_rejected(DENIED[0], 403, client, "app", login="bert:first")
+
+    def test_a_changed_password_affects_open_connections(self):
+        root = self.add_reader("carl")
+        client = self.sign_in("carl", "first")
+        self.assert_lists(client, login="carl:first")
+        root.call("UserChangePassword", name="carl", password="second")
+        self.assert_rejected(INVALID_TOKEN[0], 401, client, "app", login="carl:first")
+        self.assert_lists(self.sign_in("carl", "second"), login="carl:second")
+
+
+class ListsWithTls(ListPermissions, EtcdTest):
+    tls = True
+    flags = ("--tls-clients", "any")
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        test = cls()
+        test.enable_users(test.grpc())
+        test.doCleanups()
+
+    def connect(self, **options):
+        return self.grpc(user=None, **options)
+
+    def http_list(self, name, login=None, certificate=None):
+        return start_http_list(self, self.cluster[1].http_port, name, self.tls_context(certificate, "http/1.1"), login)
+
+    def test_a_certificate_has_the_permissions_of_its_user(self):
+        self.cluster.certify("--clients", "dora")
+        client = self.grpc(user="dora")
+        self.assert_rejected(DENIED[0], 401, client, "app", certificate="dora")  # an unknown user
+        self.add_reader("dora")
+        self.assert_lists(client, certificate="dora")
+        self.assert_rejected(DENIED[0], 403, client, "secret", certificate="dora")
+
+
+class ListsWithoutTls(ListPermissions, unittest.TestCase):
+    """Only a throwaway node has users without TLS."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.ports = dict(zip(("client", "peer", "http", "etcd"), free_ports(4)))
+        addresses = [f"--{name}-addr=127.0.0.1:{port}" for name, port in cls.ports.items()]
+        command = [*DIE_WITH_PARENT, BIN / "quorated", "--dev", *addresses]
+        node = cls.enterClassContext(spawn(command, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True))
+        cls.addClassCleanup(node.terminate)
+        next(line for line in node.stdout if "etcdctl" in line)
+        test = cls()
+        test.enable_users(test.connect())
+        test.doCleanups()
+
+    def connect(self, **options):
+        return self.enterContext(contextlib.closing(GrpcClient(("127.0.0.1", self.ports["etcd"]), **options)))
+
+    def http_list(self, name, login=None):
+        return start_http_list(self, self.ports["http"], name, login=login)
 
 
 if __name__ == "__main__":
