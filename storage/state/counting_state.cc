@@ -55,7 +55,15 @@ Result<std::optional<Record>> CountingState::Get(std::string_view key) const {
 
 Result<std::optional<SharedRecord>> CountingState::GetShared(std::string_view key,
                                                              bool with_value) const {
-  Result<std::optional<SharedRecord>> found = state_.GetShared(key, with_value);
+  return Count(key, state_.GetShared(key, with_value));
+}
+
+Result<std::optional<SharedRecord>> CountingState::GetHead(std::string_view key) const {
+  return Count(key, state_.GetHead(key));
+}
+
+Result<std::optional<SharedRecord>> CountingState::Count(
+    std::string_view key, Result<std::optional<SharedRecord>> found) const {
   if (!found) return found;
   const std::optional<SharedRecord>& record = *found;
   work_.Read(1, key.size() + (record ? record->value_bytes : 0));

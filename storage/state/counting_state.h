@@ -20,12 +20,16 @@ class CountingState final : public ReadableState {
   Result<std::optional<Record>> Get(std::string_view key) const override;
   Result<std::optional<SharedRecord>> GetShared(std::string_view key,
                                                 bool with_value) const override;
+  Result<std::optional<SharedRecord>> GetHead(std::string_view key) const override;
   Result<std::optional<std::string>> GetRow(std::string_view name) const override;
   Result<std::unique_ptr<Cursor>> NewCursor(Family family, std::string_view first,
                                             std::string_view last) const override;
   const ReadableState& Uncounted() const override { return state_.Uncounted(); }
 
  private:
+  Result<std::optional<SharedRecord>> Count(std::string_view key,
+                                            Result<std::optional<SharedRecord>> found) const;
+
   const ReadableState& state_;
   Work& work_;
 };
@@ -43,6 +47,9 @@ class CountingKeySpace final : public KeySpace {
   Result<std::optional<SharedRecord>> GetShared(std::string_view key,
                                                 bool with_value) const override {
     return reads_.GetShared(key, with_value);
+  }
+  Result<std::optional<SharedRecord>> GetHead(std::string_view key) const override {
+    return reads_.GetHead(key);
   }
   Result<std::optional<std::string>> GetRow(std::string_view name) const override {
     return reads_.GetRow(name);

@@ -59,6 +59,11 @@ class ReadableState {
   // unread.
   virtual Result<std::optional<SharedRecord>> GetShared(std::string_view key,
                                                         bool with_value) const;
+  // Like GetShared() without the value, but any value above SharedRecord::kMaxHeadLookupBytes may
+  // stay unread. The record must therefore not be passed to a write.
+  virtual Result<std::optional<SharedRecord>> GetHead(std::string_view key) const {
+    return GetShared(key, /*with_value=*/false);
+  }
   // Past rows may be references, so they are read only with cursors.
   virtual Result<std::optional<std::string>> GetRow(std::string_view name) const = 0;
   // The cursor copies the bounds. It must not be used after this object is written to or destroyed.

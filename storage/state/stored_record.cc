@@ -58,6 +58,13 @@ Result<SharedRecord> SharedRecord::Decode(Bytes stored, std::size_t unread_bytes
   return SharedRecord{*taken, std::move(stored), rest.size() + unread_bytes, unread_bytes != 0};
 }
 
+Result<SharedRecord> SharedRecord::CopyHead(std::string_view stored) {
+  std::string_view value = stored;
+  if (!TakeRecordHead(value)) return FailForm();
+  const std::size_t unread_bytes = value.size() > kMaxHeadLookupBytes ? value.size() : 0;
+  return Decode(Bytes::Copy(stored.substr(0, stored.size() - unread_bytes)), unread_bytes);
+}
+
 std::optional<Record> CopyRecord(const std::optional<SharedRecord>& record) {
   if (!record) return std::nullopt;
   return Record{record->head, std::string(record->value())};

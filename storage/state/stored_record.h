@@ -63,12 +63,16 @@ class ValueView {
 struct SharedRecord {
   // Shorter values are cheaper to copy.
   static constexpr std::size_t kMinValueBytes = 512;
+  // Copying a longer value would take more time than a visit's price covers.
+  static constexpr std::size_t kMaxHeadLookupBytes = 64 << 10;
 
   static SharedRecord Encode(const RecordHead& head, std::string_view value) {
     return {head, Bytes::Concatenate(RecordPrefix(head).view(), value), value.size()};
   }
   // If `unread_bytes` is not 0, `stored` lacks a value of that size.
   static Result<SharedRecord> Decode(Bytes stored, std::size_t unread_bytes = 0);
+  // Copies `stored`, but leaves a value above kMaxHeadLookupBytes unread.
+  static Result<SharedRecord> CopyHead(std::string_view stored);
 
   ValueView view() const {
     return {stored.view().substr(stored.size() - (unread ? 0 : value_bytes)), value_bytes};
@@ -81,7 +85,7 @@ struct SharedRecord {
   RecordHead head;
   Bytes stored;
   std::size_t value_bytes = 0;
-  bool unread = false;  // the value is separate, and `stored` ends before it
+  bool unread = false;  // `stored` ends before the value, which is separate except in GetHead()
 };
 
 // The record must have its value.

@@ -145,6 +145,17 @@ Result<std::optional<SharedRecord>> ChangeSet::GetShared(std::string_view key,
   return state_.GetShared(key, with_value);
 }
 
+Result<std::optional<SharedRecord>> ChangeSet::GetHead(std::string_view key) const {
+  if (const StoredChange* const change = FindChange(Family::kRecords, key)) {
+    if (change->deleted) return std::nullopt;
+    return SharedRecord::CopyHead(change->value());
+  }
+  for (const auto& [preloaded_key, record] : preloaded_) {
+    if (preloaded_key == key) return record;
+  }
+  return state_.GetHead(key);
+}
+
 Result<std::optional<std::string>> ChangeSet::GetRow(std::string_view name) const {
   const StoredChange* const change = FindChange(Family::kRows, name);
   if (change == nullptr) return state_.GetRow(name);

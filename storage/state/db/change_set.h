@@ -28,6 +28,7 @@ class ChangeSet final : public KeySpace {
   }
   Result<std::optional<SharedRecord>> GetShared(std::string_view key,
                                                 bool with_value) const override;
+  Result<std::optional<SharedRecord>> GetHead(std::string_view key) const override;
   Result<std::optional<std::string>> GetRow(std::string_view name) const override;
   Result<std::unique_ptr<Cursor>> NewCursor(Family family, std::string_view first,
                                             std::string_view last) const override;

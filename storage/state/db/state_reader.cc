@@ -114,6 +114,18 @@ Result<std::optional<SharedRecord>> StateReader::GetShared(std::string_view key,
   return SharedRecord::Decode(*std::move(found));
 }
 
+Result<std::optional<SharedRecord>> StateReader::GetHead(std::string_view key) const {
+  Result<std::optional<SharedRecord>> found = std::nullopt;
+  const auto copy = [&](std::optional<std::string_view> stored) {
+    if (stored) found = SharedRecord::CopyHead(*stored);
+  };
+  MemtableLayers::ReadPoint read_point;
+  if (!layers_->Find(Family::kRecords, key, MemtableLayers::Reader::kWriter, read_point, copy)) {
+    return GetShared(key, /*with_value=*/false);
+  }
+  return found;
+}
+
 Result<std::optional<std::string>> StateReader::GetRow(std::string_view name) const {
   std::optional<std::string> value;
   MemtableLayers::ReadPoint read_point;

@@ -29,7 +29,17 @@ bool StartsWith(std::string_view value, std::string_view start) {
 
 Result<std::optional<SharedRecord>> ChangeRecorder::GetShared(std::string_view key,
                                                               bool with_value) const {
-  Result<std::optional<SharedRecord>> found = keys_.GetShared(key, with_value);
+  return Remember(key, keys_.GetShared(key, with_value));
+}
+
+Result<std::optional<SharedRecord>> ChangeRecorder::GetHead(std::string_view key) const {
+  static_assert(kMaxKnownValueBytes <= SharedRecord::kMaxHeadLookupBytes,
+                "writes use the known records, which may lack only separate values");
+  return Remember(key, keys_.GetHead(key));
+}
+
+Result<std::optional<SharedRecord>> ChangeRecorder::Remember(
+    std::string_view key, Result<std::optional<SharedRecord>> found) const {
   if (!found) return found;
   const std::optional<SharedRecord>& record = *found;
   if (record && record->value_bytes <= kMaxKnownValueBytes) {

@@ -40,6 +40,7 @@ class ChangeRecorder final : public KeySpace {
   }
   Result<std::optional<SharedRecord>> GetShared(std::string_view key,
                                                 bool with_value) const override;
+  Result<std::optional<SharedRecord>> GetHead(std::string_view key) const override;
   Result<std::optional<SharedRecord>> Peek(std::string_view key) const override {
     return keys_.Peek(key);
   }
@@ -64,6 +65,8 @@ class ChangeRecorder final : public KeySpace {
   void DeleteRow(std::string_view name) override { keys_.DeleteRow(name); }
 
  private:
+  Result<std::optional<SharedRecord>> Remember(std::string_view key,
+                                               Result<std::optional<SharedRecord>> found) const;
   const SharedRecord* KnownRecord(std::string_view key) const;
   bool ShouldShare(std::string_view key, std::size_t value_bytes) const;
   // These two return the value if they have stored it in a shared buffer, and otherwise nothing.
