@@ -39,6 +39,7 @@ inline constexpr std::uint32_t kGlobalPrefixes = 18;
 inline constexpr std::uint32_t kSeparateValues = 19;  // long values are stored apart from their keys
 inline constexpr std::uint32_t kMixedWrites = 20;  // carried allowances; a session's oldest write
 inline constexpr std::uint32_t kCompleteReplies = 21;  // a write can limit its result
+inline constexpr std::uint32_t kVisitPrices = 22;      // keys that are only visited cost less
 inline constexpr std::uint32_t kRangeOpenings = 22;  // an opening write with a range transaction
 }  // namespace feature
 inline constexpr std::uint32_t kFeatureVersion = 22;

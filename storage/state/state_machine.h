@@ -99,6 +99,9 @@ struct Applied {
   std::string result;       // an encoded wire::WriteResult; empty: nothing to say
   // What the command read and wrote, whatever its outcome. For scheduling and quotas: not stored.
   Work work{};
+  // The parts of its reads that have a lower price or none (commands/visit_pricer.h).
+  std::uint64_t visited_rows = 0;
+  std::uint64_t unused_bytes = 0;
   // Measured for commands that read ranges or the disk. These differ between nodes, so they may
   // steer admission but never a result.
   std::uint64_t skipped_rows = 0;  // deleted ones

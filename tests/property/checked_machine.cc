@@ -18,6 +18,24 @@ bool ExceedsBound(const storage::Work& work, const storage::Work& bound) {
          work.rows_written > bound.rows_written || work.bytes_written > bound.bytes_written;
 }
 
+// Only these commands have parts that compare, count or select.
+bool MayVisit(const wire::Command& command, storage::Features features) {
+  return features.Has(raft::feature::kVisitPrices) &&
+         (command.has_range_transaction() || command.transaction().compare_size() > 0 ||
+          !command.session().guard_key().empty());
+}
+
+// Visits pay for their keys, and for every value that they return.
+bool HasUnpaidVisits(const storage::Applied& applied, std::uint64_t reserved, bool may_visit) {
+  if (!may_visit) return applied.visited_rows != 0 || applied.unused_bytes != 0;
+  // A staged value pays only half the price, and each item has fields besides its value.
+  constexpr std::uint64_t kResultBytesPerUnit = 3 * storage::kValueBytesPerUnit;
+  return storage::kRowPrice * applied.visited_rows > reserved ||
+         applied.visited_rows > applied.work.rows_read ||
+         applied.unused_bytes > applied.work.bytes_read ||
+         applied.result.size() > kResultBytesPerUnit * reserved;
+}
+
 // `reserved` is the cost that the scheduler charges. The read that exceeds it may be of any record.
 bool ExceedsReservation(const storage::Applied& applied, std::uint64_t reserved,
                         const CostLimits& limits) {
@@ -27,7 +45,7 @@ bool ExceedsReservation(const storage::Applied& applied, std::uint64_t reserved,
   const std::uint64_t last_read =
       applied.outcome == storage::Outcome::kDeferred ? limits.key_bytes + limits.value_bytes : 0;
   return work.rows_read + work.rows_written > reserved ||
-         work.bytes_read + work.bytes_written >
+         work.bytes_read - applied.unused_bytes + work.bytes_written >
              kCopies * storage::kValueBytesPerUnit * reserved + last_read;
 }
 
@@ -90,8 +108,10 @@ void CheckedMachine::CheckAllowance(const raft::Entry& entry, const wire::Comman
   const std::uint64_t cost =
       available - passed_on +
       server::DemandOf(command, entry.data.size(), history_.status(), /*enforced=*/true).fixed;
-  if (passed_on <= std::min(available, budget) && !ExceedsReservation(applied, cost, limits_))
+  if (passed_on <= std::min(available, budget) && !ExceedsReservation(applied, cost, limits_) &&
+      !HasUnpaidVisits(applied, cost, MayVisit(command, features_))) {
     return;
+  }
   findings.try_emplace(kBeyondAllowance, "entry " + std::to_string(entry.index) + ", operation " +
                                              std::to_string(command.operation_case()) + ", " +
                                              DescribeWork(applied.work) + " at a cost of " +

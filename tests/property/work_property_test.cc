@@ -158,9 +158,11 @@ TEST(WorkProperty, BurstsAtTheLimitsStayWithinTheirBoundsAndHarmNoOtherUser) {
 }
 
 TEST(WorkProperty, BurstsStayWithinTheirAllowances) {
-  for (std::uint64_t seed = 1; seed <= 4; ++seed) {
-    EXPECT_EQ(BurstRun(raft::kFeatureVersion, seed, /*allowances=*/true).findings(), Findings())
-        << "seed " << seed;
+  for (const std::uint32_t version : {raft::feature::kVisitPrices - 1, raft::kFeatureVersion}) {
+    for (std::uint64_t seed = 1; seed <= 4; ++seed) {
+      EXPECT_EQ(BurstRun(version, seed, /*allowances=*/true).findings(), Findings())
+          << "feature version " << version << ", seed " << seed;
+    }
   }
 }
 

@@ -30,7 +30,7 @@ def over_allowance(key: str, operation: Json) -> list[Json]:
     """A put, and a transaction that reads it too often for the allowances of both. The leader must propose that again."""
     return [
         {"kind": "put", "key": key, "value": "v<600000>"},
-        {"kind": "transaction", "if": [{"key": key, "is": ">", "mod_index": 0}] * 24, "then": [operation], "else": []},
+        {"kind": "transaction", "if": [{"key": key, "is": "!=", "value": "v"}] * 24, "then": [operation], "else": []},
     ]
 
 

@@ -151,8 +151,11 @@ WriteDemand DemandOf(const wire::Command& command, std::size_t encoded_bytes,
 WriteUsage UsedBy(const storage::Applied& applied) {
   // The CPU time counts with a margin, because caches and machines differ.
   constexpr std::uint64_t kCpuMicrosPerUnit = 4;
-  const std::uint64_t counted = storage::kRecordPrice * applied.work.rows_read +
-                                applied.work.bytes_read / storage::kValueBytesPerUnit;
+  const storage::Work& work = applied.work;
+  const std::uint64_t counted =
+      storage::kRecordPrice * (work.rows_read - applied.visited_rows) +
+      storage::kRowPrice * applied.visited_rows +
+      (work.bytes_read - applied.unused_bytes) / storage::kValueBytesPerUnit;
   return {.read = counted,
           .total = std::max(counted + applied.skipped_rows, applied.cpu_us / kCpuMicrosPerUnit),
           .spent = applied.spent,

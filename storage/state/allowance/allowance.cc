@@ -33,7 +33,7 @@ class MeteredCursor final : public Cursor {
   // A cursor that has failed pays nothing, because a deferral would hide this node's error.
   void Pay() {
     if (cursor_->Valid()) {
-      paid_ = meter_.Spend(PriceOfRead(family_, key().size(), outline().bytes));
+      paid_ = meter_.PayForRead(family_, key().size(), outline().bytes);
     } else if (cursor_->status()) {
       paid_ = meter_.Spend(kRowPrice);
     }
@@ -55,6 +55,12 @@ Status MeteredKeys::Spend(std::uint64_t price) const {
   return {};
 }
 
+Status MeteredKeys::PayForRead(Family family, std::size_t name_bytes,
+                               std::size_t value_bytes) const {
+  if (purpose_ == ReadPurpose::kReplace) return Spend(PriceOfRead(family, name_bytes, value_bytes));
+  return Spend(PriceOfVisit(name_bytes, purpose_ == ReadPurpose::kVisitValues ? value_bytes : 0));
+}
+
 WorkLimits MeteredKeys::Narrow(WorkLimits limits) const {
   limits.visited_keys = std::min<std::uint64_t>(limits.visited_keys, left_ / kRowPrice);
   limits.visited_bytes =
@@ -70,11 +76,12 @@ std::uint64_t MeteredKeys::Spent(std::size_t visited_keys, std::size_t visited_b
 
 Result<std::optional<SharedRecord>> MeteredKeys::GetShared(std::string_view key,
                                                            bool with_value) const {
-  Result<std::optional<SharedRecord>> found = keys_.GetShared(key, with_value);
+  Result<std::optional<SharedRecord>> found =
+      purpose_ == ReadPurpose::kVisitKeys ? keys_.GetHead(key) : keys_.GetShared(key, with_value);
   if (!found) return found;
   const std::optional<SharedRecord>& record = *found;
   const std::size_t bytes = record ? record->value_bytes : 0;
-  QUORATE_RETURN_IF_ERROR(Spend(PriceOfRead(Family::kRecords, key.size(), bytes)));
+  QUORATE_RETURN_IF_ERROR(PayForRead(Family::kRecords, key.size(), bytes));
   return found;
 }
 
@@ -82,7 +89,7 @@ Result<std::optional<std::string>> MeteredKeys::GetRow(std::string_view name) co
   Result<std::optional<std::string>> found = keys_.GetRow(name);
   if (!found) return found;
   const std::optional<std::string>& row = *found;
-  QUORATE_RETURN_IF_ERROR(Spend(PriceOfRead(Family::kRows, name.size(), row ? row->size() : 0)));
+  QUORATE_RETURN_IF_ERROR(PayForRead(Family::kRows, name.size(), row ? row->size() : 0));
   return found;
 }
 

@@ -3,6 +3,7 @@
 // A command reads everything that it needs before its first write. Each of those reads is priced as
 // if the command went on to replace the row, so the allowance also bounds the writes. The read that
 // exceeds it fails, and the command ends without a change. One unit is about a microsecond of work.
+// Reads that cannot lead to a write cost less (../commands/visit_pricer.h).
 //
 // The prices and the reads of each command decide which commands are deferred, and the stored
 // balances (chain_balances.h). Changing either needs a feature version.
@@ -34,6 +35,15 @@ constexpr std::uint64_t PriceOfRead(Family family, std::size_t name_bytes,
              : kRowPrice + (name_bytes + value_bytes) / kValueBytesPerUnit;
 }
 
+// `value_bytes` is 0 unless the value is used. A lower price would let a flood of counts delay the
+// renewals of other users until their leases expire.
+constexpr std::uint64_t PriceOfVisit(std::size_t name_bytes, std::size_t value_bytes) {
+  return PriceOfRead(Family::kRows, name_bytes, value_bytes);
+}
+
+// The most that a command does with what it reads.
+enum class ReadPurpose : std::uint8_t { kReplace, kVisitValues, kVisitKeys };
+
 // Serves one command. It passes everything on unpriced, except during Run().
 class MeteredKeys final : public KeySpace {
  public:
@@ -50,8 +60,11 @@ class MeteredKeys final : public KeySpace {
     return status;
   }
   bool exceeded() const { return exceeded_; }
-  // Fails once the allowance is exceeded.
+  // Sets the prices of the following reads.
+  void set_purpose(ReadPurpose purpose) { purpose_ = purpose; }
+  // These two fail once the allowance is exceeded.
   Status Spend(std::uint64_t price) const;
+  Status PayForRead(Family family, std::size_t name_bytes, std::size_t value_bytes) const;
   // Lowers the visit limits, which also count the staged writes of a range transaction.
   WorkLimits Narrow(WorkLimits limits) const;
   // The part of the allowance that the reads or those visits have needed.
@@ -106,6 +119,7 @@ class MeteredKeys final : public KeySpace {
   std::uint64_t stored_bytes_ = 0;
   mutable bool exceeded_ = false;
   bool metering_ = false;
+  ReadPurpose purpose_ = ReadPurpose::kReplace;
 };
 
 }  // namespace quorate::storage

@@ -17,7 +17,7 @@ std::int64_t FundsOf(const wire::Command& command, const ChainBalances& balances
 }
 
 void RecordSpending(const MeteredKeys& meter, const VisitBudget& visits, Applied& applied) {
-  const std::uint64_t spent = meter.Spent(visits.keys(), visits.bytes());
+  const std::uint64_t spent = meter.Spent(visits.keys(), visits.priced_bytes());
   applied.spent = static_cast<std::uint32_t>(spent);
   applied.rewritten = static_cast<std::uint32_t>(std::min(spent, meter.stored()));
 }

@@ -387,7 +387,9 @@ Status ExecuteGuarded(const wire::Command& command, const MutationContext& conte
   }
   const wire::SessionRef& session = command.session();
   QUORATE_RETURN_IF_ERROR(RunOrDefer(context, applied, [&]() -> Status {
-    const auto found = context.keys.GetShared(session.guard_key(), /*with_value=*/false);
+    const auto found = context.pricer.Visit(/*with_values=*/false, [&] {
+      return context.keys.GetShared(session.guard_key(), /*with_value=*/false);
+    });
     if (!found) return Forward(found);
     const std::optional<SharedRecord>& guard = *found;
     if (!guard || guard->head.owner != session.id()) applied.outcome = Outcome::kLockLost;
@@ -488,7 +490,8 @@ Status ExecuteCommand(const wire::Command& command, KeySpace& unmetered, const B
   MeteredKeys meter(unmetered, allowance);
   KeySpace& keys = allowance != 0 ? meter : unmetered;
   const std::shared_ptr<const AccessPolicy> access = beside.access.Get();
-  VisitBudget visits(allowance != 0 ? meter.Narrow(beside.limits) : beside.limits);
+  VisitBudget visits(beside.limits, allowance != 0 ? meter.Narrow(beside.limits) : beside.limits);
+  VisitPricer pricer(beside.features, meter, visits);
   LeaseAccess leases(keys, {access.get(), command.user(), beside.features}, visits);
   std::uint64_t copied_bytes = 0;
   const bool limits_result = beside.features.Has(raft::feature::kCompleteReplies);
@@ -496,6 +499,7 @@ Status ExecuteCommand(const wire::Command& command, KeySpace& unmetered, const B
                                 .ttl_expiry = beside.deadlines,
                                 .leases = leases,
                                 .visits = visits,
+                                .pricer = pricer,
                                 .limits = beside.limits,
                                 .features = beside.features,
                                 .index = applied.index,
@@ -519,6 +523,7 @@ Status ExecuteCommand(const wire::Command& command, KeySpace& unmetered, const B
   const std::uint64_t read = std::max<std::uint64_t>(counted.bytes_read, visits.bytes());
   applied.work.Read(counted.rows_read, read + copied_bytes);
   applied.work.Write(counted.rows_written, counted.bytes_written);
+  pricer.Report(applied);
   UpdateChain(command, context, applied, beside.sessions);
   return {};
 }

@@ -7,6 +7,7 @@
 //   execute_range_transaction.h   range transactions, built from the parts in ../ranges/
 //   ../ranges/result_size.h       the limit that a command sets on its own result
 //   deferral.h                    runs the steps of a command within its allowance
+//   visit_pricer.h                the lower prices of reads that lead to no write
 //   read_keys.h                   the keys that a command reads, to load them in advance
 //   step_budget.h                 the limits of commands that delete keys in steps
 //   ttl_expiry.h                  expiry of keys that have a time to live

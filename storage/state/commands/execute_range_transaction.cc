@@ -21,6 +21,9 @@
 namespace quorate::storage {
 namespace {
 
+// A selection copies no longer stored value before the command has paid for it.
+constexpr std::size_t kMaxUnpaidValueBytes = 2 << 10;
+
 Checked<> CheckResultSize(std::size_t bytes) {
   if (bytes <= wire::kMaxRangeResultBytes) return {};
   return Refuse(Outcome::kResultTooLarge, bytes);
@@ -67,7 +70,8 @@ Checked<bool> RangeExecution::AllHold(const wire::RangeTransaction& transaction)
   bool all = true;
   for (const wire::RangeCompare& compare : transaction.compare()) {
     if (!all && !compare.has_number()) continue;
-    Checked<bool> holds = Evaluate(compare, reader_);
+    Checked<bool> holds =
+        context_.pricer.Visit(UsesValues(compare), [&] { return Evaluate(compare, reader_); });
     if (!holds) return holds;
     all = all && *holds;
   }
@@ -142,23 +146,27 @@ Checked<> RangeExecution::Run(const wire::RangeDelete& deletion,
 }
 
 Checked<> RangeExecution::Select(const wire::RangeRead& read, RangeSelector& selector) {
-  if (read.as_of() != 0) {
-    const auto add_past = [&](const PastKey& past) {
-      if (past.head) selector.Add(past.key, *past.head, {past.value, past.value_bytes});
-      return true;
-    };
-    return reader_.ForEachAsOf(read.range(), read.as_of(), ScansValues(read), add_past);
-  }
+  const bool with_values = ScansValues(read);
   const auto add = [&](std::string_view key, const RecordHead& head, ValueView value) {
-    selector.Add(key, head, value);
+    const bool postpones = !with_values && value.size() > kMaxUnpaidValueBytes &&
+                           (read.as_of() != 0 || staged_.Find(key) == nullptr);
+    selector.Add(key, head, postpones ? ValueView({}, value.size()) : value);
   };
-  return staged_.ForEach(reader_, read.range(), ScansValues(read), add);
+  if (read.as_of() == 0) return staged_.ForEach(reader_, read.range(), with_values, add);
+  return reader_.ForEachAsOf(read.range(), read.as_of(), with_values, [&](const PastKey& past) {
+    if (past.head) add(past.key, *past.head, {past.value, past.value_bytes});
+    return true;
+  });
 }
 
 Checked<> RangeExecution::Run(const wire::RangeRead& read, wire::RangeOperationResult& result) {
   RangeSelector selector(read);
-  QUORATE_RETURN_IF_ERROR(Select(read, selector));
+  const auto select = [&] { return Select(read, selector); };
+  const bool is_visit = !ScansValues(read);
+  QUORATE_RETURN_IF_ERROR(is_visit ? context_.pricer.Visit(/*with_values=*/false, select)
+                                   : select());
   RangeSelection selection = std::move(selector).Finish();
+  if (is_visit) QUORATE_RETURN_IF_ERROR(context_.pricer.PayForReturned(selection));
   QUORATE_RETURN_IF_ERROR(ReadSelectedValues(context_.keys, read, selection));
   result.set_count(selection.count);
   result.set_more(selection.more);

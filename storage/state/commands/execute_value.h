@@ -12,6 +12,7 @@
 #include "storage/state/commands/leases/lease_access.h"
 #include "storage/state/commands/step_budget.h"
 #include "storage/state/commands/ttl_expiry.h"
+#include "storage/state/commands/visit_pricer.h"
 #include "storage/state/key_space.h"
 #include "storage/state/ranges/command_parts.h"
 
@@ -23,6 +24,7 @@ struct MutationContext {
   TtlExpiry& ttl_expiry;
   LeaseAccess& leases;  // sees the state before the command
   VisitBudget& visits;  // shared with `leases`
+  VisitPricer& pricer;
   const WorkLimits& limits;
   Features features;           // at the command's log index
   raft::Index index = 0;       // the command's log index, the mod_index of its writes
@@ -55,8 +57,8 @@ struct MutationContext {
   StepBudget NewStep() const { return {features, limits}; }
   // The same command, working on `other` instead of `keys`. The caller checks the result's size.
   MutationContext With(KeySpace& other) const {
-    return {other,   ttl_expiry, leases,  visits,     limits,       features, index,
-            session, clock_us,   history, has_leases, copied_bytes, meter};
+    return {other, ttl_expiry, leases,   visits,  pricer,     limits,       features,
+            index, session,    clock_us, history, has_leases, copied_bytes, meter};
   }
 };
 

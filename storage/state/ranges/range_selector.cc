@@ -67,14 +67,14 @@ void RangeSelector::Add(std::string_view key, const RecordHead& head, ValueView 
   const std::string_view text = value.text_or_empty();
   std::vector<RangeSelection::Item>& items = selection_.items;
   if (read_.limit() == 0 || items.size() < read_.limit()) {
-    items.push_back({std::string(key), {head, std::string(text)}, value.unread()});
+    items.push_back({std::string(key), {head, std::string(text)}, value.unread(), value.size()});
     return;
   }
   const ReadOrder order{read_};
   if (!std::exchange(selection_.more, true)) std::make_heap(items.begin(), items.end(), order);
   if (!order(SortedFields{key, head, text}, FieldsOf(items.front()))) return;
   std::pop_heap(items.begin(), items.end(), order);
-  items.back() = {std::string(key), {head, std::string(text)}, value.unread()};
+  items.back() = {std::string(key), {head, std::string(text)}, value.unread(), value.size()};
   std::push_heap(items.begin(), items.end(), order);
 }
 

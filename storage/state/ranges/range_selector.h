@@ -2,6 +2,7 @@
 // from any source.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <string>
 #include <string_view>
@@ -16,8 +17,9 @@ namespace quorate::storage {
 struct RangeSelection {
   struct Item {
     std::string key;
-    Record record;        // the value is empty with keys_only
-    bool unread = false;  // the value is separate, and must still be read
+    Record record;                // the value is empty with keys_only
+    bool unread = false;          // the value must still be read
+    std::size_t value_bytes = 0;  // read or not. 0 if the read uses no values
   };
   std::vector<Item> items;  // empty with count_only
   std::uint64_t count = 0;  // of all records, before the filters and the limit

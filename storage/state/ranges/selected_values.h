@@ -10,8 +10,8 @@ namespace quorate::storage {
 // False if the read uses no values, or if the heads may show that it needs only some of them.
 bool ScansValues(const wire::RangeRead& read);
 
-// Reads the values that the scan has left unread. The scan has already counted their sizes, so
-// these reads are neither counted nor priced.
+// Reads the values that the scan has left unread. Their sizes have already been counted and paid
+// for, so these reads are neither counted nor priced.
 Status ReadSelectedValues(const ReadableState& state, const wire::RangeRead& read,
                           RangeSelection& selection);
 

@@ -13,8 +13,15 @@ namespace quorate::storage {
 class VisitBudget {
  public:
   VisitBudget() = default;
-  explicit VisitBudget(const WorkLimits& limits)
-      : max_keys_(limits.visited_keys), max_bytes_(limits.visited_bytes) {}
+  explicit VisitBudget(const WorkLimits& limits) : VisitBudget(limits, limits) {}
+  // `paid` is the part of the fixed limits that an allowance covers.
+  VisitBudget(const WorkLimits& fixed, const WorkLimits& paid)
+      : max_keys_(paid.visited_keys),
+        max_bytes_(fixed.visited_bytes),
+        max_priced_bytes_(paid.visited_bytes) {}
+
+  // While this is false, bytes count only towards the fixed limit.
+  void set_prices_bytes(bool prices) { prices_bytes_ = prices; }
 
   // Counts a key, whether it is used, skipped or absent. Returns false if a limit is exceeded.
   bool Spend(std::size_t bytes) {
@@ -23,14 +30,14 @@ class VisitBudget {
   }
   // Counts more bytes for a key that was counted before.
   bool SpendBytes(std::size_t bytes) {
-    bytes_ += bytes;
+    Add(bytes, bytes_);
     return within_limits();
   }
   // Counts outdated rows: stale rows of a lease, and versions that a read of the past passes. The
   // same limits apply to them separately, so they do not displace keys.
   bool SpendOutdated(std::size_t rows, std::size_t bytes) {
     outdated_rows_ += rows;
-    outdated_bytes_ += bytes;
+    Add(bytes, outdated_bytes_);
     return within_limits();
   }
   // Lowers the limit on outdated rows to `rows` plus one for each key. A step that stops there and
@@ -42,24 +49,37 @@ class VisitBudget {
   }
 
   std::size_t keys() const { return keys_; }
-  std::size_t bytes() const { return bytes_; }
+  std::size_t bytes() const { return bytes_.all; }
+  std::size_t priced_bytes() const { return bytes_.priced; }
   bool too_many_outdated() const {
-    return outdated_rows_ > max_keys_ || outdated_bytes_ > max_bytes_ ||
+    return outdated_rows_ > max_keys_ || !Fits(outdated_bytes_) ||
            (outdated_beyond_keys_ && outdated_rows_ > keys_ + *outdated_beyond_keys_);
   }
 
  private:
-  bool within_limits() const {
-    return keys_ <= max_keys_ && bytes_ <= max_bytes_ && !too_many_outdated();
+  struct ByteCount {
+    std::size_t all = 0;
+    std::size_t priced = 0;
+  };
+
+  void Add(std::size_t bytes, ByteCount& count) const {
+    count.all += bytes;
+    if (prices_bytes_) count.priced += bytes;
   }
+  bool Fits(const ByteCount& count) const {
+    return count.all <= max_bytes_ && count.priced <= max_priced_bytes_;
+  }
+  bool within_limits() const { return keys_ <= max_keys_ && Fits(bytes_) && !too_many_outdated(); }
 
   std::size_t max_keys_ = wire::kMaxVisitedKeys;
   std::size_t max_bytes_ = wire::kMaxVisitedBytes;
+  std::size_t max_priced_bytes_ = wire::kMaxVisitedBytes;
+  bool prices_bytes_ = true;
   std::optional<std::size_t> outdated_beyond_keys_;
   std::size_t keys_ = 0;
-  std::size_t bytes_ = 0;
+  ByteCount bytes_;
   std::size_t outdated_rows_ = 0;
-  std::size_t outdated_bytes_ = 0;
+  ByteCount outdated_bytes_;
 };
 
 }  // namespace quorate::storage

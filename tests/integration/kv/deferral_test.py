@@ -15,7 +15,7 @@ SECOND = 1_000_000
 
 def expensive(*operations, reads=8, **more):
     """A short transaction that reads this many megabytes first."""
-    compare = [{"key": "large", "relation": "GREATER", "mod_index": 0}] * reads
+    compare = [{"key": "large", "relation": "NOT_EQUAL", "value": b"other"}] * reads
     return write("transaction", {"compare": compare, "then": list(operations)}, **more)
 
 

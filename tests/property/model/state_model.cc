@@ -29,6 +29,7 @@ constexpr std::uint32_t kGlobalVersion = 18;
 constexpr std::uint32_t kMixedWritesVersion = 20;
 constexpr std::uint32_t kResultLimitVersion = 21;
 constexpr std::uint32_t kRangeOpeningVersion = 22;
+constexpr std::uint32_t kVisitPricesVersion = 22;
 constexpr std::size_t kTokenBytes = 16;
 
 void Reject(Applied& answer, Outcome outcome, std::uint64_t have = 0) {
@@ -317,7 +318,8 @@ bool StateModel::PassesGuard(const wire::Command& command, Applied& answer) {
     return false;
   }
   const std::size_t value_bytes = keys_.contains(key) ? keys_.at(key).value->size() : 0;
-  if (!Spend(24 + key.size() / 32 + value_bytes / 128)) {
+  if (!Spend(feature_version_ < kVisitPricesVersion ? 24 + key.size() / 32 + value_bytes / 128
+                                                    : 4 + key.size() / 128)) {
     Reject(answer, Outcome::kDeferred, 1);
     return false;
   }

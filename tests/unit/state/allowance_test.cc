@@ -107,6 +107,83 @@ TEST_F(AllowanceTest, AChainStaysBrokenAcrossARestartUntilItStartsAgain) {
   EXPECT_EQ(Value("k"), "cbd");
 }
 
+// Each test runs before and after the feature version that lowers the prices of visits.
+class VisitPricesTest : public AllowanceTest, public testing::WithParamInterface<bool> {
+ protected:
+  void SetUp() override {
+    AllowanceTest::SetUp();
+    SetFeatureVersion(raft::feature::kVisitPrices - (GetParam() ? 0 : 1));
+    Must(HistoryOnCommand("h/"));
+    for (const char* key : {"h/a", "h/b", "h/c"}) filled_ = Must(PutCommand(key, Value100()));
+  }
+  // Its price is 100.
+  static std::string Value100() { return std::string(12'800, 'v'); }
+  static std::uint32_t Price(std::uint32_t before, std::uint32_t after) {
+    return GetParam() ? after : before;
+  }
+  static wire::RangeOperation Limited(std::uint64_t limit, raft::Index as_of = 0) {
+    wire::RangeOperation operation = ReadOp(Under("h/"), as_of);
+    operation.mutable_read()->set_limit(limit);
+    return operation;
+  }
+
+  raft::Index filled_ = 0;
+};
+INSTANTIATE_TEST_SUITE_P(Lowered, VisitPricesTest, testing::Bool());
+
+TEST_P(VisitPricesTest, ComparisonsPayOnlyForTheValuesThatTheyUse) {
+  EXPECT_EQ(Needed(If({CountIs(Under("h/"), 3)})), Price(376, 16));
+  EXPECT_EQ(Needed(If({CountIs(Key(std::string(1'280, 'k')), 0)})), Price(64, 14));
+  wire::Command command;
+  wire::Compare& compare = *command.mutable_transaction()->add_compare();
+  compare.set_key("h/a");
+  compare.set_mod_index(0);
+  EXPECT_EQ(Needed(command), Price(124, 4));
+  compare.set_value("other");
+  EXPECT_EQ(Needed(command), Price(124, 104));
+}
+
+TEST_P(VisitPricesTest, ReturnedAndReplacedRecordsCostTheFullPrice) {
+  EXPECT_EQ(Needed(Do({Limited(1)})), Price(376, 136));
+  EXPECT_EQ(Needed(Do({Limited(100)})), 376U);
+  EXPECT_EQ(Needed(Do({ReadOp(Under("h/"))})), 376U);
+  wire::RangeOperation keys = ReadOp(Under("h/"));
+  keys.mutable_read()->set_keys_only(true);
+  EXPECT_EQ(Needed(Do({keys})), Price(376, 76));
+  EXPECT_EQ(Needed(If({CountIs(Key("h/a"), 1)}, {DeleteOp(Key("h/a"))})), Price(248, 128));
+}
+
+TEST_P(VisitPricesTest, ASelectionReturnsStoredStagedAndPastValues) {
+  const std::string staged(12'800, 's');
+  const auto result = Transact(Do({PutOp("h/b", staged), Limited(2), Limited(2, filled_)}));
+  for (const int read : {1, 2}) {
+    ASSERT_EQ(result.results(read).items_size(), 2);
+    EXPECT_EQ(result.results(read).items(0).value(), Value100());
+    EXPECT_EQ(result.results(read).items(1).value(), read == 1 ? staged : Value100());
+  }
+  EXPECT_EQ(Transact(Do({Limited(2, filled_)})).results(0).items(1).value(), Value100());
+}
+
+TEST_P(VisitPricesTest, VisitsOfStagedWritesHaveAPrice) {
+  wire::RangeOperation count = ReadOp(Under("s/"));
+  count.mutable_read()->set_count_only(true);
+  Operations operations;
+  for (int i = 0; i < 10; ++i) operations.push_back(PutOp("s/" + std::to_string(i)));
+  operations.insert(operations.end(), 20, count);
+  EXPECT_EQ(Needed(Do(operations)), 4U * (10 + 20 * 10));
+}
+
+// The value is too long to be copied for a comparison, and history still needs all of it.
+TEST_P(VisitPricesTest, AComparedValueIsReplacedIntact) {
+  const std::string large(100'000, 'v');
+  const raft::Index before = Must(PutCommand("h/a", large));
+  const Applied applied = Apply(InChain(0, 2'000, If({CountIs(Key("h/a"), 1)}, {PutOp("h/a")})));
+  EXPECT_EQ(applied.outcome, Outcome::kDone);
+  EXPECT_EQ(applied.visited_rows, Price(0, 1));
+  EXPECT_EQ(applied.unused_bytes, Price(0, 100'003));
+  EXPECT_EQ(Transact(Do({ReadOp(Key("h/a"), before)})).results(0).items(0).value(), large);
+}
+
 // An increment of a short key costs 24, and one of the long key 124.
 class CarryOverTest : public AllowanceTest {
  protected:

@@ -11,7 +11,7 @@ class Gateway : public SingleServerTest {
     for (int i = 0; i < 20; ++i) {
       wire::Compare& compare = *command.mutable_transaction()->add_compare();
       compare.set_key("large");
-      compare.set_mod_index(0);
+      compare.set_value("other");
     }
     command.mutable_transaction()->add_otherwise()->mutable_delete_()->set_key("last");
     return command;
