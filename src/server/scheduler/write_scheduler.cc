@@ -160,9 +160,15 @@ void WriteScheduler::Finish(Ticket ticket, WriteUsage used, raft::Time now) {
 }
 
 // Work that no allowance has paid for makes the sender's next writes dearer. The chain's balance
-// pays only for reads.
+// pays only for reads. A write that is bulk by its own demand has paid with the lane's rest. Only
+// the second in a row predicts more of them, which then need not be deferred one by one.
 void WriteScheduler::UpdateSurcharge(const Running& ended, const WriteUsage& used) {
   Queue& queue = *ended.queue;
+  const bool follows_bulk = std::exchange(queue.after_bulk, ended.charge.lane == kBulk);
+  if (!follows_bulk && ChargeOf(ended.write, 0).lane == kBulk) {
+    queue.surcharge = std::min(queue.surcharge, kFirstSurcharge);
+    return;
+  }
   const std::uint64_t paid =
       std::max(ended.charge.cost + ended.bonus, used.spent > 0 ? used.read : 0);
   const std::uint64_t needed =

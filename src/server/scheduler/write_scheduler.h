@@ -114,6 +114,7 @@ class WriteScheduler {
     std::list<Write> deferred;  // these return to `writes` once none is running
     std::size_t running = 0;
     std::uint64_t surcharge = 0;  // added to each write, since recent ones were expensive
+    bool after_bulk = false;      // the last write that has finished was a bulk write
     AverageCost average_cost;
     bool heavy = false;          // see HeavySenders
     std::uint64_t reserved = 0;  // the allowances of the running writes

@@ -25,6 +25,7 @@ using Tickets = ModelLeader::Tickets;
 
 constexpr WriteDemand kCheap{.fixed = 8, .allowance = 160};
 constexpr WriteDemand kTouch{.fixed = 8, .allowance = 160, .renews = true};
+constexpr WriteDemand kRange{.fixed = 8, .allowance = 384, .has_range = true};
 constexpr WriteDemand kLarge{.fixed = 10'000, .allowance = 160};
 constexpr WriteDemand kHeavy{.fixed = 1'000'000};
 
@@ -34,6 +35,30 @@ TEST(WriteScheduler, CheapWritesShareARoundTripAlsoAfterAnExpensiveOne) {
   EXPECT_LE(leader.RoundTrips(), 3);
   leader.Add({1}, 2'000, kCheap);
   EXPECT_EQ(leader.RoundTrips(), 1);
+}
+
+TEST(WriteScheduler, CheapWritesBehindABulkWriteStayCheap) {
+  Leader leader;
+  leader.Add({1}, 1, kRange, 600'000);
+  leader.Add({1}, 5, kCheap);
+  leader.Commit();
+  leader.Commit();
+  ASSERT_EQ(leader.scheduler.ExpenseOf(0), Expense::kBulk);
+  leader.scheduler.SetOpenLanes({.large = false, .overrun = false, .bulk = false});
+  EXPECT_EQ(leader.Commit(), Tickets{0});
+  EXPECT_EQ(leader.Commit(), (Tickets{1, 2, 3, 4, 5}));
+}
+
+TEST(WriteScheduler, APipelineOfBulkWritesIsDeferredOnlyAtItsStart) {
+  const auto entries_of = [](int writes) {
+    Leader leader;
+    leader.Add({1}, 3, kRange, 600'000);
+    leader.Commit();
+    leader.Add({1}, writes - 3, kRange, 600'000);
+    leader.RoundTrips();
+    return leader.entries;
+  };
+  EXPECT_EQ(entries_of(400) - entries_of(300), 100U);
 }
 
 TEST(WriteScheduler, ALightLoadIsNotDeferred) {
@@ -268,6 +293,14 @@ TEST(WriteDemand, WithoutAllowancesTheWindowsOfFeatureVersion11Remain) {
   EXPECT_GE(window(), 9U);
   for (int i = 0; i < 4'000; ++i) command.mutable_range_transaction()->add_then()->mutable_put();
   EXPECT_GE(window(), 3U);
+}
+
+TEST(WriteUsage, VisitsCountAtTheirPrice) {
+  storage::Applied applied;
+  applied.work.Read(3'001, 641'280);
+  applied.visited_rows = 3'000;
+  applied.unused_bytes = 640'000;
+  EXPECT_EQ(UsedBy(applied).read, 12'034U);
 }
 
 TEST(TouchedBytes, DelayAUserByAtMostOneSecondButNotItsKeepAlives) {
