@@ -29,6 +29,10 @@ using namespace std::chrono_literals;
 constexpr int kExitFailed = 70;
 constexpr int kRenewalsPerTtl = 3;  // as in the library
 constexpr std::size_t kMaxValueBytes = std::size_t{1} << 20;
+// As in jepsen/harness/everyday/recipes.py.
+constexpr std::uint64_t kRoomyQueue = 10'000;
+constexpr std::uint64_t kFullQueue = 100;
+constexpr std::uint64_t kResultKeys = 10;
 
 std::chrono::milliseconds Seconds(const Json& number) {
   return std::chrono::round<std::chrono::milliseconds>(1s * number.get<double>());
@@ -204,7 +208,8 @@ class Caller {
     }
     const Change mark = Change::Put(key + ".seen", std::string(value));
     if (operation == "compare") {
-      return ErrorOf(client_.Execute(Transaction().When(Compare::Exists(key)).Then(mark), write));
+      const Compare differs = Compare::Value(key, Relation::kNotEqual, "other");
+      return ErrorOf(client_.Execute(Transaction().When(differs).Then(mark), write));
     }
     if (operation == "fetch") {
       return ErrorOf(client_.Execute(Transaction().Then(Change::Get(key)).Then(mark), write));
@@ -213,7 +218,46 @@ class Caller {
       const RangeRead count{.keys = Range::Prefix(key), .count_only = true};
       return ErrorOf(client_.ExecuteRange(RangeTransaction().Then(count).Then(mark), write));
     }
-    return "quorate-callers has no such operation";
+    return FollowRecipe(operation, key, mark, write);
+  }
+
+  std::string FollowRecipe(std::string_view operation, const std::string& key, const Change& mark,
+                           const WriteOptions& write) {
+    const Range keys = Range::Prefix(key);
+    RangeTransaction recipe;
+    if (operation == "enqueue" || operation == "overflow") {
+      const std::uint64_t capacity = operation == "enqueue" ? kRoomyQueue : kFullQueue;
+      recipe.When(RangeCompare::Count(keys, Relation::kLess, capacity))
+          .Then(mark)
+          .Then(Change::Increment("tasks-added", 1))
+          .Otherwise(RangeRead{.keys = keys, .limit = kResultKeys});
+    } else if (operation == "newest") {
+      const RangeRead newest{.keys = keys,
+                             .limit = kResultKeys,
+                             .sort_by = SortBy::kCreateRevision,
+                             .descending = true};
+      recipe.Then(newest).Then(mark);
+    } else if (operation == "guarded") {
+      recipe.When(Compare::Exists(key)).Then(mark);
+    } else if (operation == "sell") {
+      recipe.When(Compare::Number(key, Relation::kLessOrEqual, 0))
+          .Then(Change::Increment(key, -1))
+          .Then(mark);
+    } else if (operation == "clean-up") {
+      recipe.Then(RangeDelete{.keys = keys}).Then(Change::Put("cache-version", "2"));
+    } else {
+      return operation == "transfer" ? Transfer(key) : "quorate-callers has no such operation";
+    }
+    return ErrorOf(client_.ExecuteRange(recipe, write));
+  }
+
+  // No caller writes the key that it reads, because a conflict may rightly fail a transaction.
+  std::string Transfer(const std::string& key) {
+    return ErrorOf(client_.Transact([&key](Txn& txn) {
+      if (!txn.Get(key)) return;
+      txn.Increment(key + ".from", -1);
+      txn.Increment(key + ".to", 1);
+    }));
   }
 
   Test& test_;

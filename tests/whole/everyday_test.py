@@ -33,6 +33,13 @@ class Everyday(SimulationTest):
         ]
         self.assertGreaterEqual(min(waits), 1000 * chosen.global_wait_ms)
 
+    def test_the_bounded_queue_and_a_count_of_long_values_are_served(self):
+        for seed, operation in (5, "enqueue"), (15, "count"):
+            self.assertEqual(of_seed(seed).main_recipe.operation, operation)
+            out, _ = self.harness(f"test -w everyday --simulate --seed {seed} --time 9", VALID)
+            journal = [json.loads(line) for line in (out / "everyday.jsonl").read_text().splitlines()]
+            self.assertLessEqual({operation, "clean-up"}, {entry.get("call") for entry in journal})
+
     def test_a_search_adds_no_faults(self):
         _, results = self.harness("search -w everyday --seeds 7..8 --time 6", VALID)
         self.assertEqual(["-n none" in " ".join(result["args"]) for result in results], [True, True])

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from harness import outcome
-from harness.everyday.scenario import OPERATIONS
+from harness.everyday.scenario import ALL_OPERATIONS
 
 Json = dict[str, Any]
 Violations = Iterator[tuple[Json, str]]  # an entry of the journal, and a sentence
@@ -45,7 +45,7 @@ def check(journal: list[Json], deadline: float) -> list[Json]:
 
 
 def _is_write_under(prefix: str, call: Json) -> bool:
-    return bool(call["key"].startswith(prefix)) and OPERATIONS[call["call"]].writes
+    return bool(call["key"].startswith(prefix)) and ALL_OPERATIONS[call["call"]].writes
 
 
 def _spans(samples: list[Json]) -> list[Span]:

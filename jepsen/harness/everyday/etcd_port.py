@@ -5,6 +5,7 @@ from typing import Any
 
 from etcd_client import GrpcClient, prefix_end
 from harness.everyday.port import value_of
+from harness.everyday.recipes import RESULT_KEYS
 from harness.everyday.scenario import MAX_WINDOW
 from harness.everyday.script import Call
 
@@ -13,8 +14,11 @@ def _request(call: Call) -> tuple[str, dict[str, Any]]:
     key: dict[str, Any] = {"key": call.key}
     put: dict[str, Any] = {**key, "value": value_of(call)}
     exists = {**key, "target": "MOD", "result": "GREATER", "mod_revision": 0}
+    differs = {**key, "target": "VALUE", "result": "NOT_EQUAL", "value": b"other"}
     prefix = {**key, "range_end": prefix_end(call.key)}
     mark = {"request_put": {**put, "key": f"{call.key}.seen"}}
+    newest = {**prefix, "limit": RESULT_KEYS, "sort_target": "CREATE", "sort_order": "DESCEND"}
+    version = {"request_put": {**put, "key": "cache-version"}}
     requests: dict[str, tuple[str, dict[str, Any]]] = {
         "put": ("Put", put),
         "get": ("Range", key),
@@ -23,7 +27,10 @@ def _request(call: Call) -> tuple[str, dict[str, Any]]:
         "delete": ("DeleteRange", key),
         "transaction": ("Txn", {"compare": [exists], "success": [{"request_put": put}]}),
         "clear": ("DeleteRange", prefix),
-        "compare": ("Txn", {"compare": [exists], "success": [mark]}),
+        "compare": ("Txn", {"compare": [differs], "success": [mark]}),
+        "guarded": ("Txn", {"compare": [exists], "success": [mark]}),
+        "newest": ("Txn", {"success": [{"request_range": newest}, mark]}),
+        "clean-up": ("Txn", {"success": [{"request_delete_range": prefix}, version]}),
         "fetch": ("Txn", {"success": [{"request_range": key}, mark]}),
         "count": ("Txn", {"success": [{"request_range": {**prefix, "count_only": True}}, mark]}),
         "swap": ("Put", {**put, "prev_kv": True}),

@@ -28,7 +28,7 @@ KINDS = {
 
 
 class Stock(NamedTuple):
-    """A document of `size` bytes, or a range of `keys` keys."""
+    """A document of `size` bytes, or a range of `keys` keys. Their values have that size, or one byte."""
 
     size: int = 0
     keys: int = 0

@@ -9,6 +9,8 @@ from collections.abc import Iterator
 from harness.everyday.hidden import Stock
 from harness.everyday.pipeline import Pipeline
 from harness.everyday.port import value_of
+from harness.everyday.recipes import QUEUE_CAPACITIES, RESULT_KEYS
+from harness.everyday.scenario import RECIPE_OPERATIONS
 from harness.everyday.script import Call
 
 TRANSACTION = "POST /v1/txn"
@@ -24,10 +26,11 @@ ROUTES = {
     "append": "PATCH /v1/keys/{}?append",
     "increment": "PATCH /v1/keys/{}?incr=1",
     "local-get": "GET /v1/keys/{}?read=strong-local",
-    **dict.fromkeys(("transaction", "compare", "fetch", "count"), TRANSACTION),
+    **dict.fromkeys(("transaction", "compare", "fetch", "count", *RECIPE_OPERATIONS), TRANSACTION),
 }
 LEASED_KEY = "/v1/keys/held/http"
 ABSENT = ("KEY_NOT_FOUND", "LEASE_NOT_FOUND")
+MAX_STORED_KEYS, MAX_STORED_BYTES = 2000, 900_000  # by one transaction
 
 
 def _body(call: Call) -> bytes:
@@ -39,9 +42,25 @@ def _body(call: Call) -> bytes:
         "value": value_of(call).decode(),
     }
     mark = {**put, "key": f"{call.key}.seen"}
+    first_tasks = {"operation": "get", "prefix": call.key, "limit": RESULT_KEYS}
     bodies = {
+        **{
+            name: {
+                "if": [{"prefix": call.key, "is": "<", "count": capacity}],
+                "then": [mark, {"operation": "incr", "key": "tasks-added"}],
+                "else": [first_tasks],
+            }
+            for name, capacity in QUEUE_CAPACITIES.items()
+        },
+        "newest": {"then": [{**first_tasks, "sort_by": "create_revision", "descending": True}, mark]},
+        "guarded": {"if": [exists], "then": [mark]},
+        "sell": {
+            "if": [{"key": call.key, "is": "<=", "number": 0}],
+            "then": [{"operation": "incr", "key": call.key, "by": -1}, mark],
+        },
+        "clean-up": {"then": [{"operation": "del", "prefix": call.key}, {**put, "key": "cache-version"}]},
         "transaction": {"if": [exists], "then": [put]},
-        "compare": {"if": [exists], "then": [mark]},
+        "compare": {"if": [{"key": call.key, "is": "!=", "value": "other"}], "then": [mark]},
         "fetch": {"then": [{"operation": "get", "key": call.key}, mark]},
         "count": {"then": [{"operation": "get", "prefix": call.key, "count_only": True}, mark]},
     }
@@ -80,11 +99,14 @@ class HttpPort:
             yield
 
     def store(self, key: str, stock: Stock) -> None:
-        if stock.keys:
-            puts = [{"operation": "put", "key": f"{key}{number}", "value": "v"} for number in range(stock.keys)]
-            self._call(f"{TRANSACTION}?range", json.dumps({"then": puts}).encode())
-        else:
-            self._call(ROUTES["put"].format(key), value_of(Call(0, "put", key, stock.size)))
+        value = value_of(Call(0, "put", key, max(stock.size, 1)))
+        if not stock.keys:
+            self._call(ROUTES["put"].format(key), value)
+            return
+        puts = [{"operation": "put", "key": f"{key}{number}", "value": value.decode()} for number in range(stock.keys)]
+        step = min(MAX_STORED_KEYS, MAX_STORED_BYTES // len(value))
+        for first in range(0, stock.keys, step):
+            self._call(f"{TRANSACTION}?range", json.dumps({"then": puts[first : first + step]}).encode())
 
     def acquire(self, ttl: int) -> None:
         self._lease = json.loads(self._call("POST /v1/leases", b'{"ttl_ms": %d}' % (ttl * 1000)) or b"")["lease"]

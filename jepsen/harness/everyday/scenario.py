@@ -5,7 +5,7 @@ import random
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from harness.everyday import hidden
+from harness.everyday import hidden, recipes
 from harness.everyday.crowd import load
 from net.profile import DEFAULT_ELECTION_TIMEOUT_MS, ELECTION_ROUND_TRIPS
 from wire import MAX_VALUE_BYTES
@@ -37,11 +37,22 @@ PLAIN_OPERATIONS = {
 OPERATIONS = PLAIN_OPERATIONS | {
     "local-get": Operation(returns=True, writes=False, ports=(NATIVE, HTTP)),  # only for global keys
     "clear": Operation(),  # deletes a prefix
-    # These transactions compare a key's index, get its value or count a prefix. They also put the key + ".seen".
+    # These transactions compare a key's value, get its value or count a prefix. They also put the key + ".seen".
     "compare": Operation(sends=True),
     "fetch": Operation(sends=True, returns=True),
     "count": Operation(sends=True),
 }
+# The other transactions of recipes.py. The etcd API can neither compare counts and numbers, nor increment.
+RECIPE_OPERATIONS = {
+    "enqueue": Operation(sends=True, ports=(NATIVE, HTTP)),  # adds a task and counts it, unless the queue is full
+    "overflow": Operation(sends=True, returns=True, ports=(NATIVE, HTTP)),  # the same on a full queue
+    "newest": Operation(sends=True, returns=True),  # selects the keys that were created last
+    "guarded": Operation(sends=True),  # compares a key's index, as the holder of a lock does
+    "sell": Operation(sends=True, ports=(NATIVE, HTTP)),  # compares a number, and lowers it
+    "transfer": Operation(ports=(NATIVE,)),  # a serializable transaction
+    "clean-up": Operation(sends=True),  # deletes a prefix atomically
+}
+ALL_OPERATIONS = OPERATIONS | RECIPE_OPERATIONS
 
 # Narrow links are the most frequent, because few bytes fill them and bytes cost CPU time.
 MEMBER_MBITS, CLIENT_MBITS = (10, 10, 10, 20, 30, 100, 1000), (10, 30, 100, 1000, 1000)
@@ -54,6 +65,7 @@ MIN_WINDOW, MAX_WINDOW = 64 << 10, 4 << 20  # of TCP, as on Linux
 DEFAULT_DEADLINE, DEFAULT_LOCK_TTL = 2, 10  # of the client library
 LOCAL_COMMIT_MS = 10  # bounds the simulated fsyncs and latencies of a commit
 SEEDS_PER_CROWD = 4  # Every multiple of this seed has a crowd.
+SEEDS_PER_RECIPE, FIRST_RECIPE_SEED = 10, 5  # These seeds are odd, so none has a crowd.
 SMALL_DATABASE_BYTES = 32 << 20  # holds the data of a crowd without takes, but not its results
 
 
@@ -101,6 +113,7 @@ class Scenario:
     keyed_renewals: bool = False  # Native and HTTP keep-alives repeat one idempotency key.
     memory: int = 0  # --memory, or 0 for the default
     max_database_bytes: int = 0  # 0 for no limit
+    main_recipe: recipes.Recipe | None = None  # None if the seed has no recipes
     crowd: load.Crowd | None = None
     crowd_at_leader: bool = False  # A follower forwards only the writes of its gateways.
 
@@ -199,6 +212,7 @@ class Scenario:
                 f"of the stream and {self.burst_hidden_share:.0%} of a burst, "
                 f"with documents of {self.document_size} bytes",
             ),
+            (self.main_recipe, f"the manual's transactions, mostly {self.main_recipe and self.main_recipe.operation}"),
             (self.global_share, f"{self.global_share:.0%} global keys with a wait of {self.global_wait_ms} ms"),
             (self.idempotent_share, f"idempotency keys on {self.idempotent_share:.0%} of the writes"),
             (self.keyed_renewals, "idempotency keys on keep-alives"),
@@ -229,6 +243,8 @@ def of_seed(seed: int, above_ceiling: bool = False) -> Scenario:
     )
     if seed % SEEDS_PER_CROWD == 0:
         return _with_crowd(scenario, limits)
+    if seed % SEEDS_PER_RECIPE == FIRST_RECIPE_SEED:
+        return _with_recipes(scenario, limits)
     return _with_service(scenario, chance) if chance.random() < 0.5 else scenario
 
 
@@ -262,6 +278,30 @@ def _with_crowd(scenario: Scenario, chance: random.Random) -> Scenario:
         burst_hidden_share=0,
         # Without users, all callers share the limit on stored results.
         idempotent_share=0 if crowd.keyed else scenario.idempotent_share,
+    )
+
+
+def _with_recipes(scenario: Scenario, chance: random.Random) -> Scenario:
+    """A service sends the manual's transactions to distant members, beside a light stream of small calls."""
+    main = recipes.MAIN_RECIPES[scenario.seed // SEEDS_PER_RECIPE % len(recipes.MAIN_RECIPES)]
+    link = Link(100, 65)
+    return replace(
+        scenario,
+        main_recipe=main,
+        service_port=chance.choice(ALL_OPERATIONS[main.operation].ports),
+        service_depth=32,
+        member_links=(link,) * 3,
+        client_link=Link(1000, 0),
+        history_prefix="",
+        callers=6,
+        stream_rate=10,
+        large_share=0,
+        sizes=(*scenario.sizes[:2], scenario.sizes[1]),
+        burst_seconds=SMALL_BURST_BYTES / link.bytes_per_second,
+        hidden_kinds=(),
+        stream_hidden_share=0,
+        burst_hidden_share=0,
+        global_share=0,
     )
 
 

@@ -9,9 +9,10 @@ import random
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from harness.everyday import recipes
 from harness.everyday.crowd.load import IDEMPOTENCY_VERSION
 from harness.everyday.hidden import KINDS, RANGE_KEYS, Stock
-from harness.everyday.scenario import ETCD, GLOBAL_FOLDER, HTTP, OPERATIONS, Scenario
+from harness.everyday.scenario import ALL_OPERATIONS, ETCD, GLOBAL_FOLDER, HTTP, OPERATIONS, Scenario
 
 START = 1  # seconds before the first round, in which the leases and locks are acquired
 ROUND = 10  # seconds. The largest burst drains in half of that, despite the stream
@@ -119,6 +120,29 @@ class _Writer:
         end = self._add_stream(start)
         self._consumable += for_burst
         self._add_burst(start + self._chance.uniform(0, 0.3) * (end - start))
+        if self._scenario.main_recipe:
+            self._add_clean_up(self._add_recipes(start, self._scenario.main_recipe))
+
+    def _add_recipes(self, start: float, main: recipes.Recipe) -> float:
+        """Returns when they end. They stay below the seed's share of the ceiling."""
+        scenario, chance, due = self._scenario, self._chance, start
+        while due < start + recipes.SECONDS:
+            caller = next(self._turns)
+            offered = [one for one in recipes.RECIPES if caller.port in ALL_OPERATIONS[one.operation].ports]
+            recipe = main if main in offered and chance.random() < recipes.MAIN_SHARE else chance.choice(offered)
+            cost = CALL_OVERHEAD + recipe.returns * (CALL_OVERHEAD + recipes.TASKS.size)
+            caller.calls.append(
+                Call(due, recipe.operation, recipe.key, size=1, cost=cost, work=recipe.work, stock=recipe.stock)
+            )
+            due += max(1 / recipes.MAX_RATE, recipe.work * scenario.commit_round_trip / scenario.ceiling_share)
+        return due
+
+    def _add_clean_up(self, due: float) -> None:
+        """The service's small writes follow on the same connection."""
+        calls, prefix = self.callers[-1].calls, f"cache/{next(self._numbers)}/"
+        calls.append(Call(due, "clean-up", prefix, 1, cost=CALL_OVERHEAD, work=recipes.CACHE.work, stock=recipes.CACHE))
+        for number in range(recipes.WRITES_AFTER_CLEAN_UP):
+            calls.append(Call(due, "put", f"settings/{number}", 1, cost=CALL_OVERHEAD))
 
     def _add_stream(self, start: float) -> float:
         """Returns when it ends. Callers are idle half of the time, or late calls would add up to an unplanned burst."""

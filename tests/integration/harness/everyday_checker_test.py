@@ -4,7 +4,7 @@ import collections
 import unittest
 
 from harness import HarnessError, plan as plans
-from harness.everyday import checker, hidden, pool, scenario as scenarios, script
+from harness.everyday import checker, hidden, pool, recipes, scenario as scenarios, script
 from harness.everyday.crowd import load
 from harness.simulation import search
 from wire import MAX_VALUE_BYTES
@@ -158,13 +158,26 @@ class Loads(unittest.TestCase):
             self.assertGreater(sum(call.work for call in calls), 1.2 * round_trips, scenario)
 
     def test_every_kind_of_hidden_work_finds_its_stock(self):
-        consuming, seen = {kind.operation for kind in hidden.KINDS.values() if kind.consumes}, set()
+        consuming, seen = {"clean-up", *(kind.operation for kind in hidden.KINDS.values() if kind.consumes)}, set()
         for callers in self.scripts.values():
             calls, stock = calls_of(callers), script.stock_of(callers)
             seen |= {call.operation for call in calls if call.stock}
             for call in (call for call in calls if call.stock):
                 self.assertEqual(stock.pop(call.key) if call.operation in consuming else stock[call.key], call.stock)
-        self.assertEqual(seen, {kind.operation for kind in hidden.KINDS.values()})
+        stocked = (*hidden.KINDS.values(), *(recipe for recipe in recipes.RECIPES if recipe.stock))
+        self.assertEqual(seen, {"clean-up", *(one.operation for one in stocked)})
+
+    def test_every_port_gets_all_its_recipes(self):
+        seen = {
+            (caller.port, call.operation)
+            for scenario in map(scenarios.of_seed, range(1, 201))
+            if scenario.main_recipe
+            for caller in script.write(scenario, 11)
+            for call in caller.calls
+        }
+        self.assertLessEqual(
+            {(port, name) for name, one in scenarios.RECIPE_OPERATIONS.items() for port in one.ports}, seen
+        )
 
     def test_crowds_have_every_transport_and_reply(self):
         crowded = [one for one in map(scenarios.of_seed, range(1, 501)) if one.crowd]
