@@ -68,5 +68,9 @@ class CarriedAllowances(HistoryData):
     NAME = "data-0.16.0-history"
 
 
+class VisitPrices(HistoryData):
+    NAME = "data-0.20.0-history"
+
+
 if __name__ == "__main__":
     unittest.main()

@@ -65,13 +65,21 @@ def write_carried(cluster):
     stable_output(cluster, "put", "large", "-", stdin=b"x" * 1_000_000)
     increment = {"key": "plain/carried", "by": 1}
     guarded = {
-        "compare": [{"key": "large", "relation": "GREATER", "mod_index": 0}] * 8,
+        "compare": [{"key": "large", "relation": "NOT_EQUAL", "value": b"other"}] * 8,
         "then": [{"increment": increment}],
     }
     requests = [*[native_requests.write("increment", increment)] * 20, native_requests.write("transaction", guarded)]
     channel = NativeChannel(cluster.leader().address, None)
     channel.send(requests)
     channel.receive(requests, lambda *_: None)
+    assert "\nquorate_deferred_writes_total 0" in cluster.leader().http("/metrics")[1]
+    stable_output(cluster, "del", "large")
+
+
+def write_visiting(cluster):
+    """Leaves a write in the logs that fits its allowance only because it uses no value. Higher prices would lose it."""
+    stable_output(cluster, "put", "large", "-", stdin=b"x" * 1_000_000)
+    stable_output(cluster, "txn", "-", stdin=b"if\n" + b" exists large\n" * 100 + b"then\n incr plain/visiting\n")
     assert "\nquorate_deferred_writes_total 0" in cluster.leader().http("/metrics")[1]
     stable_output(cluster, "del", "large")
 
@@ -102,6 +110,7 @@ def main():
             cluster.wait_ready()
             revisions = write(cluster)
             write_carried(cluster)
+            write_visiting(cluster)
             write_deferred(cluster)
             recorded = record(cluster, revisions)
             stable_output(cluster, "backup", directory / "backup")
