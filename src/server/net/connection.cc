@@ -194,7 +194,9 @@ void Connection::Flush() {
       if (write_armed_) return;
       last_progress_ = BootTime();  // the wait begins here, however long nothing was said before
       if (!std::exchange(has_backlog_, true)) reader_.OnBacklog(last_progress_);
-      return ArmWrite();
+      ArmWrite();
+      if (unsent_bytes() > 0 || state_ == State::kLastWords) return;
+      break;
     case Written::kBroken:
       return Fail(stream_.DescribeError(error_));
     case Written::kAll:

@@ -69,7 +69,9 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   // Append frames here; they are written at the end of the loop's pass.
   std::string& Output();
-  std::size_t queued_bytes() const { return output_.size() - written_ + pipe_backlog_; }
+  std::size_t queued_bytes() const { return unsent_bytes() + pipe_backlog_; }
+  // Excludes the buffer that a pipe has accepted, which corresponds to a socket's send buffer.
+  std::size_t unsent_bytes() const { return output_.size() - written_; }
   // Counts what has been appended before the end of the pass does.
   void Account();
   // For the loop, at the end of a pass. May end in OnDrained() or OnClosed().

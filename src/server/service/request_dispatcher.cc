@@ -135,12 +135,12 @@ void RequestDispatcher::Dispatch(ClientConnection& client, const wire::Frame& fr
 // Backpressure: the node stops reading from a client that does not read its replies.
 void RequestDispatcher::PauseIfUnread(const ClientConnection& client) const {
   const std::size_t scarce = std::min(kScarceOutputBytes, limits_.pause_output_bytes);
-  if (client.connection->queued_bytes() <= scarce) return;
+  if (client.connection->unsent_bytes() <= scarce) return;
   const std::size_t limit =
       client.memory->AskForBuffer(scarce) ? limits_.pause_output_bytes : scarce;
-  if (client.connection->queued_bytes() <= limit) return;
+  if (client.connection->unsent_bytes() <= limit) return;
   client.connection->FlushNow();
-  if (client.connection->queued_bytes() > limit) client.connection->PauseReading();
+  if (client.connection->unsent_bytes() > limit) client.connection->PauseReading();
 }
 
 }  // namespace quorate::server

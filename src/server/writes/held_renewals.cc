@@ -49,7 +49,7 @@ bool WaitsForReader(const PendingRequest& pending, const ServiceLimits& limits) 
   const std::size_t limit =
       limits.pause_output_bytes / (pending.scheduled->deferred ? kDeferredOutputDivisor : 1);
   return !pending.scheduled->keep_alive && connection != nullptr &&
-         connection->queued_bytes() > limit;
+         connection->unsent_bytes() > limit;
 }
 
 std::vector<Renewal> CollectHeldRenewals(RequestTracker& requests, const ServiceLimits& limits) {
