@@ -54,7 +54,7 @@ TEST_P(MaintenanceFaults, Flush) {
       EXPECT_TRUE(fault.duration != Fault::kOnce || fault.kind == Fault::kWriteError)
           << status.error().message;
     }
-    EXPECT_EQ(HashOf(*db->View()), applied_);
+    EXPECT_EQ(HashOf(*db->BulkView()), applied_);
     db.reset();
     const std::size_t reopened = HashOnDisk(path_);
     EXPECT_TRUE(reopened == applied_ || (!status && reopened == flushed_));

@@ -283,8 +283,7 @@ std::size_t MergedCursor::LoadNextValues(std::size_t count) const {
   ValueBatch batch(family_, count);
   for (MergedCursor ahead(stack_, engine_, family_, read, key_, last_);
        ahead.Valid() && !batch.full(); ahead.Next()) {
-    const bool cached = cache_ != nullptr && cache_->MayHave(ahead.key_);
-    batch.Add(ahead.key_, ahead.stored_.size(), cached ? std::nullopt : ahead.reference_);
+    batch.Add(ahead.key_, ahead.stored_.size(), ahead.reference_);
   }
   return batch.Load(*engine_.values);
 }
