@@ -4,7 +4,8 @@
 //
 // - A waiter's key is attached to its session. Its ticket is the ID of its first session, which is
 //   a log index, so the keys are in order of arrival.
-// - A key that is not attached, such as an imported copy, belongs to no waiter and is ignored.
+// - A key that is not attached, such as an imported copy, belongs to no waiter. Newcomers join
+//   the queue because of it, and then ignore it.
 // - A waiter watches only its two neighbours. The first waiter also watches the lock key.
 // - A newcomer takes the lock only if the range of the waiters' keys is empty.
 // - The `last` key tells a new waiter its predecessor. It is attached to the session of the last

@@ -73,7 +73,7 @@ class Inspect(ClusterTest):
         open_session(self.cluster)
         self.node.kill()
         entries = self.inspect(OK, "log", self.node.data_dir, "--entries")["entries"]
-        self.assertEqual([entry["command"] for entry in entries if entry.get("opens_session")], ["transaction"])
+        self.assertEqual([entry["command"] for entry in entries if entry.get("opens_session")], ["range-transaction"])
         commands = [entry.get("command") for entry in entries]
         for name in ("increment", "append", "transaction", "delete-range", "open-session", "close-session"):
             self.assertIn(name, commands)
