@@ -21,7 +21,7 @@ namespace asio = boost::asio;
 using Event = PipeEnd::Event;
 constexpr std::size_t kWindow = PipeEnd::kWindowBytes;
 
-class Pipe : public testing::Test {
+class Pipe : public ::testing::Test {
  protected:
   Pipe() { std::tie(sender, receiver) = PipeEnd::MakePair(io.get_executor(), io.get_executor()); }
 
