@@ -82,6 +82,7 @@ class CachedScans : public CommandTest {
     const auto& [bytes, path] = *tables.rbegin();
     ASSERT_TRUE(std::fstream(path).seekp(static_cast<std::streamoff>(bytes / 2)) << "corruption");
   }
+  // Real time: another thread computes the digest, and the wait for it has no limit.
   StateDigest Verify() {
     wire::Command verify;
     verify.mutable_verify();
