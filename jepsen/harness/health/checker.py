@@ -18,6 +18,7 @@ READY, UNREADY, SILENT = "ready", "unready", "silent"
 # rejection, such as that of a frozen cluster, which says nothing about the node.
 SERVED, WRITTEN, DECLINED, FAILED = "served", "written", "declined", "failed"
 QUEUED = "queued"  # It failed while a narrow link was full. Bytes moved, so the node may be ready.
+LOST = "lost"  # The node restarted meanwhile. A power cut closes no socket, so the write only timed out.
 WRITE = "write"
 
 Period = tuple[int, int]

@@ -13,7 +13,19 @@ from typing import Any
 from cluster import Cluster, Node
 from etcd_client.gateway import b64
 from harness.health import checker
-from harness.health.checker import DECLINED, FAILED, QUEUED, READY, SERVED, SILENT, Sample, UNREADY, WRITE, WRITTEN
+from harness.health.checker import (
+    DECLINED,
+    FAILED,
+    LOST,
+    QUEUED,
+    READY,
+    SERVED,
+    SILENT,
+    Sample,
+    UNREADY,
+    WRITE,
+    WRITTEN,
+)
 from harness.health.link_meter import LinkMeter
 from harness.recording import Recording
 from poller import Poller
@@ -129,8 +141,10 @@ class Prober:
             for at in self._turns(node):
                 is_retry = self._latest.get((node.id, port, WRITE)) == FAILED
                 status = reader.status() if self._is_unready(node, port) else None
-                meter = LinkMeter(self._cluster.network)
+                meter, process = LinkMeter(self._cluster.network), node.process
                 result = write(writer, port, RETRY_DEADLINE if is_retry else DEADLINE)
+                if result[0] == FAILED and node.process is not process:
+                    result = LOST, result[1]
                 if result[0] == FAILED and meter.saw_full_link():
                     result = QUEUED, result[1]
                 if result[0] == WRITTEN and self._is_unready(node, port) and serves_reads(node, reader):
