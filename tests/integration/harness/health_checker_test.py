@@ -159,6 +159,28 @@ class Probing(unittest.TestCase):
         ):
             self.assertEqual(self.result_of_write(before, after), result, (before, after))
 
+    def test_a_write_fails_unless_its_node_restarts(self):
+        for restarts, expected in ((False, checker.FAILED), (True, checker.LOST)):
+            results = queue.Queue()
+            node = mock.Mock(etcd_port=0, paused=False)
+
+            def http(path, *_, node=node, restarts=restarts):
+                if path == "/readyz":
+                    return 200, ""
+                if restarts:
+                    node.process = object()
+                return 0, "timed out"
+
+            def record(_node, _port, probe, _at, _until, result, _detail, results=results):
+                if probe == WRITE:
+                    results.put(result)
+
+            node.poller = lambda *_, http=http, **__: contextlib.nullcontext(mock.Mock(http=http))
+            meter = mock.Mock(return_value=mock.Mock(saw_full_link=lambda: False))
+            with mock.patch.multiple(prober, PAUSE=0.001, LinkMeter=meter, Sample=record):
+                with prober.Prober(mock.MagicMock(all_nodes=[node]), mock.Mock()):
+                    self.assertEqual(results.get(timeout=60), expected)
+
 
 if __name__ == "__main__":
     unittest.main()
