@@ -260,47 +260,43 @@ def _with_crowd(scenario: Scenario, chance: random.Random) -> Scenario:
     takes = any(reply == load.TAKE for _, reply in crowd.cells)
     at_leader = chance.random() < 0.4 or any(transport == load.NATIVE for transport, _ in crowd.cells)
     return replace(
-        scenario,
+        _with_light_stream(scenario, link, rate=20),
         crowd=crowd,
         crowd_at_leader=at_leader,
         memory=load.SMALLEST_MEMORY,
         max_database_bytes=0 if takes else SMALL_DATABASE_BYTES,
-        member_links=(link,) * 3,
         client_link=link,
+        # Without users, all callers share the limit on stored results.
+        idempotent_share=0 if crowd.keyed else scenario.idempotent_share,
+    )
+
+
+def _with_light_stream(scenario: Scenario, link: Link, rate: int) -> Scenario:
+    """Reduces the ordinary callers to small, cheap calls, and connects all members through `link`."""
+    return replace(
+        scenario,
+        member_links=(link,) * 3,
         history_prefix="",
         callers=6,
-        stream_rate=20,
+        stream_rate=rate,
         large_share=0,
         sizes=(*scenario.sizes[:2], scenario.sizes[1]),
         burst_seconds=SMALL_BURST_BYTES / link.bytes_per_second,
         hidden_kinds=(),
         stream_hidden_share=0,
         burst_hidden_share=0,
-        # Without users, all callers share the limit on stored results.
-        idempotent_share=0 if crowd.keyed else scenario.idempotent_share,
     )
 
 
 def _with_recipes(scenario: Scenario, chance: random.Random) -> Scenario:
     """A service sends the manual's transactions to distant members, beside a light stream of small calls."""
     main = recipes.MAIN_RECIPES[scenario.seed // SEEDS_PER_RECIPE % len(recipes.MAIN_RECIPES)]
-    link = Link(100, 65)
     return replace(
-        scenario,
+        _with_light_stream(scenario, Link(100, 65), rate=10),
         main_recipe=main,
         service_port=chance.choice(ALL_OPERATIONS[main.operation].ports),
         service_depth=32,
-        member_links=(link,) * 3,
         client_link=Link(1000, 0),
-        history_prefix="",
-        callers=6,
-        stream_rate=10,
-        large_share=0,
-        sizes=(*scenario.sizes[:2], scenario.sizes[1]),
-        burst_seconds=SMALL_BURST_BYTES / link.bytes_per_second,
-        hidden_kinds=(),
-        stream_hidden_share=0,
-        burst_hidden_share=0,
         global_share=0,
     )
 
