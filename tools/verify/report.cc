@@ -133,8 +133,9 @@ void PrintText(const Verification& verification) {
     std::cout << "identical: all members hold the same state at index " << check.index << '\n';
   } else {
     std::cout << "incomplete: " << check.digests.size() << " of " << verification.members.size()
-              << " members reported, and their data matches. Check the others with `quorate "
-                 "status`, then run `quorate verify` again\n";
+              << " members reported, "
+              << (check.digests.size() > 1 ? "and their data matches" : "so nothing was compared")
+              << ". Check the others with `quorate status`, then run `quorate verify` again\n";
   }
 }
 
