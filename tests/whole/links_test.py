@@ -86,7 +86,7 @@ class Nemeses(SimulationTest):
         out, _ = self.harness(f"{words} --network virtual", VALID)
         samples = map(json.loads, (out / "health.jsonl").read_text().splitlines())
         slow = [
-            one for one in samples if one["probe"] != "write" and one["at"] < 3e6 and one["until"] - one["at"] > 1.1e6
+            one for one in samples if one["probe"][0] == "/" and one["at"] < 3e6 and one["until"] - one["at"] > 1.1e6
         ]
         self.assertEqual({one["result"] for one in slow} - {"silent"}, {"unready"})
 

@@ -20,6 +20,7 @@ SERVED, WRITTEN, DECLINED, FAILED = "served", "written", "declined", "failed"
 QUEUED = "queued"  # It failed while a narrow link was full. Bytes moved, so the node may be ready.
 LOST = "lost"  # The node restarted meanwhile. A power cut closes no socket, so the write only timed out.
 WRITE = "write"
+QUICK_WRITE = "quick write"  # It overlaps the write that follows a failure, and counts only if it succeeds.
 
 Period = tuple[int, int]
 
@@ -88,13 +89,15 @@ def violations(samples: Iterable[Sample], stalls: list[Period]) -> Iterator[dict
     for sample in sorted(samples, key=lambda sample: sample.at):
         series[sample.node, sample.port, sample.probe].append(sample)
     for (node, port, probe), checks in series.items():
-        if probe == WRITE:
+        if probe in (WRITE, QUICK_WRITE):
             continue
         writes = series.get((node, port, WRITE), [])
         # Only the HTTP API tells every deliberate rejection from a failure.
         declined = [(one.at, one.until) for one in series.get((node, "HTTP", WRITE), []) if one.result == DECLINED]
+        quick = series.get((node, port, QUICK_WRITE), [])
         for rule in RULES:
-            for start, end in contradictions(rule, checks, writes, stalls + declined):
+            succeeded = [(one.at, one.until) for one in quick if rule.writes == FAILED and one.result == WRITTEN]
+            for start, end in contradictions(rule, checks, writes, stalls + declined + succeeded):
                 details = [one.detail for one in checks + writes if one.detail and start <= one.until and one.at < end]
                 sentence = (
                     f"from {start / SECOND:.1f} s, {probe} on the {port} port of node {node} "

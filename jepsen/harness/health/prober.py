@@ -18,6 +18,7 @@ from harness.health.checker import (
     FAILED,
     LOST,
     QUEUED,
+    QUICK_WRITE,
     READY,
     SERVED,
     SILENT,
@@ -39,6 +40,7 @@ HEALTH_TIMEOUT = 3  # seconds
 # Seconds for a write, and for one that follows a failure. The longer one lets a slow node succeed, and is below the checker's
 # limit so that one lost write is no violation.
 DEADLINE, RETRY_DEADLINE = 1.5, 4.0
+QUICK_DEADLINE = 0.3  # seconds, so that several quick writes fit into one RETRY_DEADLINE
 REPLY_TIME = 0.3  # seconds for the HTTP API to report that a deadline has passed
 DECLINING_CODES = ("FROZEN", "DISK_FULL", "OVERLOADED")
 TOO_MANY_REQUESTS = 429
@@ -97,6 +99,7 @@ class Prober:
         for node in self._cluster.all_nodes:
             for port in ENDPOINTS if node.etcd_port else ("HTTP",):
                 self._start(self._send_writes, node, port)
+                self._start(self._send_quick_writes, node, port)
                 for path in ENDPOINTS[port]:
                     self._start(self._poll, node, port, path)
         return self
@@ -139,7 +142,7 @@ class Prober:
     def _send_writes(self, node: Node, port: str) -> None:
         with node.poller(etcd=port == "etcd") as writer, node.poller(HEALTH_TIMEOUT) as reader:
             for at in self._turns(node):
-                is_retry = self._latest.get((node.id, port, WRITE)) == FAILED
+                is_retry = self._has_failed(node, port)
                 status = reader.status() if self._is_unready(node, port) else None
                 meter, process = LinkMeter(self._cluster.network), node.process
                 result = write(writer, port, RETRY_DEADLINE if is_retry else DEADLINE)
@@ -151,6 +154,16 @@ class Prober:
                     # Requests that waited through an election do not show that the node served meanwhile.
                     result = WRITTEN if leader_changed(status, reader) else SERVED, ""
                 self._record(node, port, WRITE, at, result)
+
+    def _send_quick_writes(self, node: Node, port: str) -> None:
+        """A write that was forwarded to a lost leader waits for its deadline, although later writes may succeed."""
+        with node.poller(etcd=port == "etcd") as writer:
+            for at in self._turns(node):
+                if self._has_failed(node, port):
+                    self._record(node, port, QUICK_WRITE, at, write(writer, port, QUICK_DEADLINE))
+
+    def _has_failed(self, node: Node, port: str) -> bool:
+        return self._latest.get((node.id, port, WRITE)) == FAILED
 
     def _is_unready(self, node: Node, port: str) -> bool:
         return any(self._latest.get((node.id, port, path)) == UNREADY for path in ENDPOINTS[port])

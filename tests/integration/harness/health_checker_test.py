@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import queue
+import threading
 import unittest
 from unittest import mock
 
@@ -11,6 +12,7 @@ from harness.health.checker import (
     DECLINED,
     FAILED,
     QUEUED,
+    QUICK_WRITE,
     READY,
     SECOND,
     SERVED,
@@ -78,6 +80,16 @@ class Rules(unittest.TestCase):
         writes = [Sample(1, "HTTP", WRITE, 0, first, FAILED), Sample(1, "HTTP", WRITE, first, first + second, FAILED)]
         self.assertEqual(found(self.ready, writes), ["ready-but-failing"])
         self.assertEqual(found(self.ready, writes[1:]), [])
+
+    def test_only_a_successful_quick_write_through_the_same_port_ends_a_failing_period(self):
+        def quick(result, **where):
+            return series(QUICK_WRITE, (FAILED, 4.5), (result, 1), (FAILED, 4.5), **where)
+
+        self.assertEqual(found(self.ready, self.failing, quick(WRITTEN)), [])
+        for others in (quick(FAILED), quick(WRITTEN, port="etcd"), quick(WRITTEN, node=2)):
+            self.assertEqual(found(self.ready, self.failing, others), ["ready-but-failing"])
+        unready, serving = series("/readyz", (UNREADY, 10)), series(WRITE, (SERVED, 10))
+        self.assertEqual(found(unready, serving, quick(WRITTEN)), ["serving-but-unready"])
 
     def test_a_stall_of_the_machine_excuses_only_its_own_time(self):
         self.assertEqual(found(self.ready, self.failing, stalls=[(4 * SECOND, 5 * SECOND)]), [])
@@ -180,6 +192,27 @@ class Probing(unittest.TestCase):
             with mock.patch.multiple(prober, PAUSE=0.001, LinkMeter=meter, Sample=record):
                 with prober.Prober(mock.MagicMock(all_nodes=[node]), mock.Mock()):
                     self.assertEqual(results.get(timeout=60), expected)
+
+    def test_quick_writes_continue_while_the_write_after_a_failure_waits(self):
+        results, released = queue.Queue(), threading.Event()
+
+        def write(_poller, _port, deadline):
+            if deadline == prober.RETRY_DEADLINE:
+                released.wait()
+            return (WRITTEN if deadline == prober.QUICK_DEADLINE else FAILED), ""
+
+        def record(_node, _port, probe, _at, _until, result, _detail):
+            if probe != "/readyz":
+                results.put((probe, result))
+
+        poller = mock.Mock(http=lambda _: (200, ""))
+        node = mock.Mock(etcd_port=0, paused=False, poller=lambda *_, **__: contextlib.nullcontext(poller))
+        meter = mock.Mock(return_value=mock.Mock(saw_full_link=lambda: False))
+        with mock.patch.multiple(prober, PAUSE=0.001, LinkMeter=meter, Sample=record, write=write):
+            with prober.Prober(mock.MagicMock(all_nodes=[node]), mock.Mock()), contextlib.ExitStack() as cleanup:
+                cleanup.callback(released.set)
+                recorded = [results.get(timeout=60) for _ in range(3)]
+        self.assertCountEqual(recorded, [(WRITE, FAILED), (QUICK_WRITE, WRITTEN), (QUICK_WRITE, WRITTEN)])
 
 
 if __name__ == "__main__":
