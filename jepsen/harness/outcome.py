@@ -94,6 +94,11 @@ def clients_rows(program: str, code: int | None, log: str, uses_library: bool = 
     return [] if code == 0 else [row("clients", "unknown", f"{program} {ended}: {tail}")]
 
 
+def clients_row(program: str, code: int | None, complaint: str) -> dict[str, object]:
+    """The row of a client program that is known to have failed. It remains for scripts outside the harness."""
+    return (clients_rows(program, code, complaint) or [row("clients", "unknown", f"{program} failed: {complaint}")])[0]
+
+
 def counted_row(name, violations, checked, success):
     """The row of a rule whose `violations` are pairs of a journal entry and a sentence. It is unknown if nothing was checked."""
     found = [{"checker": name, "sentence": sentence, "at": entry["at"], "ops": []} for entry, sentence in violations]

@@ -1,9 +1,10 @@
 #!/usr/bin/env python3
 """Commands of `jepsen/run` that users keep in repro.sh files and scripts."""
 
+import signal
 import unittest
 
-from harness import command_line, fault_list, test
+from harness import command_line, fault_list, outcome, test
 from harness.timed_search import service, summary
 
 REPLAY = (
@@ -77,6 +78,10 @@ class Commands(unittest.TestCase):
             {"fault", "level", "pinned", "operations", "served", "worst_staleness_us"},
             set(total.to_json()["service"][0]),
         )
+
+    def test_the_row_of_a_failed_client_program(self):
+        verdicts = [outcome.clients_row("the clients", code, "")["valid"] for code in (-signal.SIGABRT, 1, 0, None)]
+        self.assertEqual(verdicts, [False, "unknown", "unknown", "unknown"])
 
     def test_a_running_cluster(self):
         plan, _ = command_line.test_plan(
