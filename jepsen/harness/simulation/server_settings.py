@@ -18,9 +18,20 @@ BUFFERS = {
     "--max-client-bytes": (None, "32MiB"),
     "--max-in-flight-bytes": (None, "4MiB"),
 }
+CHANGE_BYTES = 128  # about what a change with a short value takes of --watch-bytes
+MAX_WATCH_KIBIBYTES = 16 << 10  # the default of the smallest --memory
 
 
-def choose(seed: int, node: int, with_buffers: bool) -> dict[str, str]:
+def choose(seed: int, node: int, with_buffers: bool, value_bytes: int | None = None) -> dict[str, str]:
     chance = random.Random(f"{seed}/settings/{node}")
     choices = {**PACES, **(BUFFERS if with_buffers else {})}
-    return {flag: value for flag, values in choices.items() if (value := chance.choice(values))}
+    chosen = {flag: value for flag, values in choices.items() if (value := chance.choice(values))}
+    if value_bytes and (size := chosen.get("--watch-bytes")):
+        chosen["--watch-bytes"] = _scale_for_values(size, value_bytes)
+    return chosen
+
+
+def _scale_for_values(size: str, value_bytes: int) -> str:
+    """Keeps the number of changes. Watches of a buffer with only a few would rightly fail even without a fault."""
+    kibibytes = int(size.removesuffix("KiB")) * (1 + value_bytes // CHANGE_BYTES)
+    return f"{min(kibibytes, MAX_WATCH_KIBIBYTES)}KiB"

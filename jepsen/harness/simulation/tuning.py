@@ -27,7 +27,7 @@ def conditions_of(plan: Plan) -> Conditions:
 def flags_of(plan: Plan, node: int) -> list[str]:
     has_sizes = plan.kind.sets_sizes or any(REGISTRY[name].sets_sizes for name in plan.nemeses)
     sizes = [] if has_sizes else storage_flags(plan.seed, node, defaults=tuple(server_settings.BUFFERS))
-    chosen = server_settings.choose(plan.seed, node, with_buffers=not plan.kind.sets_sizes)
+    chosen = server_settings.choose(plan.seed, node, not plan.kind.sets_sizes, plan.shape.value_bytes)
     chosen.update(plan.kind.server_settings)
     if LARGEST_MEMTABLE in zip(sizes, sizes[1:]):
         chosen.pop("--memory", None)
