@@ -6,7 +6,7 @@ import subprocess
 import unittest
 
 from harness.plan import Plan
-from harness.simulation import tuning
+from harness.simulation import server_settings, tuning
 from processes import BIN, ROOT
 
 # By the file of jepsen/ that sets them, as flags or as variables.
@@ -66,6 +66,12 @@ class Settings(unittest.TestCase):
         for words in SEEDED:
             done = quorated("--dev", "--print-config", "--election-timeout", "200ms", *words)
             self.assertEqual(done.returncode, 0, (words, done.stderr))
+
+    def test_the_watch_buffer_holds_many_padded_values(self):
+        for value_bytes in (1 << 10, 16 << 10, 64 << 10):
+            chosen = [server_settings.choose(seed, 1, True, value_bytes) for seed in range(40)]
+            sizes = [int(one["--watch-bytes"].removesuffix("KiB")) << 10 for one in chosen if "--watch-bytes" in one]
+            self.assertIn(min(sizes) // value_bytes, range(32, 40))
 
 
 if __name__ == "__main__":
