@@ -74,6 +74,19 @@ class World(SimulationTest):
         )
         self.assertEqual((first == again, first == other), (True, False))
 
+    def test_raw_system_calls_do_not_see_the_real_machine(self):
+        self.assertEqual(
+            self.lines(
+                """
+            import ctypes
+            syscall = ctypes.CDLL(None, use_errno=True).syscall
+            OPEN, ACCESS = 2, 21
+            for number, path in (OPEN, b"/proc/sys/vm/overcommit_memory"), (ACCESS, b"/sys/devices"):
+                print(syscall(number, path, 0), os.strerror(ctypes.get_errno()))"""
+            ),
+            ["-1 No such file or directory"] * 2,
+        )
+
     def test_processes_pause_crash_and_spawn(self):
         self.assertEqual(
             self.lines(
@@ -182,6 +195,7 @@ class World(SimulationTest):
             ("signal.pause()", "all threads are blocked"),
             ("socket.socket().dup()", "duplicate of a socket"),
             ("signal.sigwait([10])", "blocked in system call 128"),
+            ("import ctypes; ctypes.CDLL(None).syscall(2, b'file', 0)", "system call 2 is not simulated"),
         ):
             with self.assertRaisesRegex(HarnessError, cause):
                 self.lines(source)

@@ -17,6 +17,12 @@ constexpr long kMemoryPages = 1 << 21;  // 8 GiB
 
 }  // namespace
 
+bool IsHiddenFile(const char* path) {
+  const std::string_view name = path;
+  return name.starts_with("/sys/") ||
+         (name.starts_with("/proc/") && !name.starts_with("/proc/self/fd/"));
+}
+
 extern "C" {
 
 long GetRandom(unsigned char* data, std::size_t size) {
@@ -55,9 +61,7 @@ long CountProcessors() {
 
 // The product and RocksDB read /proc and /sys only through stdio and std::ifstream.
 std::FILE* OpenStream(const char* path, const char* mode) {
-  const std::string_view name = path;
-  if (name.starts_with("/sys/") ||
-      (name.starts_with("/proc/") && !name.starts_with("/proc/self/fd/"))) {
+  if (IsHiddenFile(path)) {
     errno = ENOENT;
     return nullptr;
   }

@@ -6,6 +6,9 @@
 
 namespace quorate::whole {
 
+// Whether the file describes the real machine, and so does not exist in a simulation.
+bool IsHiddenFile(const char* path);
+
 extern "C" {
 
 long NanoSleep(const timespec* duration, timespec* left);

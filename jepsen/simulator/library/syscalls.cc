@@ -26,6 +26,11 @@ long DispatchSyscall(long number, long first, long second, long third, long four
     case SYS_gettid:
     case SYS_ioprio_set:
       return SetErrno(Syscall(number, first, second, third));
+    case SYS_open:
+    case SYS_access:
+      // The allocator of Python 3.13 looks for the overcommit policy and NUMA nodes in this way.
+      if (IsHiddenFile(std::bit_cast<const char*>(first))) return SetErrno(-ENOENT);
+      [[fallthrough]];
     default:
       Abandon("system call " + std::to_string(number) + " is not simulated");
   }
