@@ -4,6 +4,7 @@ import itertools
 import time
 import unittest
 
+import wire
 from cluster import Node, wait_until
 from corruption_support import WHOLE_LOG
 from repair_support import FLAGS, REPLACED, SET_ASIDE, VALUES, CorruptionTest
@@ -122,7 +123,8 @@ class Corruption(CorruptionTest):
             victim = self.cluster[1]
             self.corrupt(victim)
             current = (victim.data_dir / "CURRENT").read_text()
-            self.quorate("--deadline", "5ms", "--node", 1, "get", "k0")
+            with wire.Connection(victim.address, timeout=10) as client:  # It does not retry, unlike the CLI.
+                self.assertFalse(client.get(b"k0", "eventual").ok)
             kills = 0
             while (victim.data_dir / "CURRENT").read_text() == current:
                 wait_until(lambda: (victim.data_dir / "db-00000002").exists(), 60, self.cluster.logs, 0.001)
