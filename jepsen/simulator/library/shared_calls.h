@@ -6,7 +6,7 @@
 
 namespace quorate::whole {
 
-// Whether the file describes the real machine, and so does not exist in a simulation.
+// Whether the file describes the real machine, so that fopen() and syscall() must not find it.
 bool IsHiddenFile(const char* path);
 
 extern "C" {
