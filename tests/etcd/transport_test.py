@@ -40,6 +40,13 @@ class Plaintext(EtcdTest):
         self.grpc_error(RESOURCE_EXHAUSTED, client.call, "Put", key="large", value=value * 2)
         self.gateway().call("kv/put", key=b64("large"), value=b64(b"w" * 1_572_840))  # above 2 MiB in base64
 
+    def test_rejected_calls_do_not_end_their_connection(self):
+        """Each leaves a window of DATA frames for a closed stream, of which nghttp2 1.67 and 1.68 tolerate 1,000."""
+        client = self.grpc()
+        for _ in range(40):
+            self.grpc_error(RESOURCE_EXHAUSTED, client.call, "Put", key="rejected", value=bytes(3 << 20))
+        client.call("Put", key="accepted", value="v")
+
     def test_long_headers_end_only_their_call(self):
         connection = self.grpc().connection
         headers = {":method": "GET", ":scheme": "http", ":authority": "a", ":path": "/", "a": "b" * 17_000}

@@ -5,18 +5,12 @@
 #include <new>
 #include <utility>
 
+#include "src/etcd_api/http2_rate_limits.h"
 #include "src/server/http/http_limits.h"
 #include "src/server/http2/grpc_call.h"
 #include "src/server/http2/grpc_format.h"
 #include "src/server/http2/http2_limits.h"
 #include "src/server/http2/plain_request.h"
-
-// Releases that have this function limit resets to 33 a second, which ordinary clients exceed.
-// Distributions have added it to older releases, so the version does not tell whether it exists.
-// NOLINTNEXTLINE(readability-redundant-declaration)
-extern "C" [[gnu::weak]] void nghttp2_option_set_stream_reset_rate_limit(nghttp2_option* option,
-                                                                         std::uint64_t burst,
-                                                                         std::uint64_t rate);
 
 namespace quorate::server {
 namespace {
@@ -25,7 +19,6 @@ constexpr std::size_t kHttp2StreamsPerRun = 512;
 constexpr std::size_t kHttp2BytesPerRun = 1 << 20;
 constexpr std::size_t kHttp2FrameBytes = 256;
 constexpr std::size_t kHttp2MaxUnsentFrames = 1'000;
-constexpr std::uint64_t kHttp2MaxResetsPerSecond = 100'000;
 
 std::string_view AsText(const std::uint8_t* bytes, std::size_t size) {
   return {reinterpret_cast<const char*>(bytes), size};
@@ -89,10 +82,7 @@ struct Http2Session::Callbacks {
       nghttp2_option_set_no_auto_window_update(options, 1);
       nghttp2_option_set_no_http_messaging(options, 1);  // HeaderBlock checks the fields instead
       nghttp2_option_set_no_closed_streams(options, 1);
-      if (nghttp2_option_set_stream_reset_rate_limit != nullptr) {
-        nghttp2_option_set_stream_reset_rate_limit(options, kHttp2MaxResetsPerSecond,
-                                                   kHttp2MaxResetsPerSecond);
-      }
+      RaiseHttp2RateLimits(options);
       nghttp2_session_server_new2(&session, callbacks, &self, options);
     }
     nghttp2_option_del(options);

@@ -7,18 +7,13 @@
 #include <utility>
 #include <vector>
 
-// Releases that have this function limit resets to 33 a second, which ordinary clients exceed.
-// NOLINTNEXTLINE(readability-redundant-declaration)
-extern "C" [[gnu::weak]] void nghttp2_option_set_stream_reset_rate_limit(nghttp2_option* option,
-                                                                         std::uint64_t burst,
-                                                                         std::uint64_t rate);
+#include "src/etcd_api/http2_rate_limits.h"
 
 namespace quorate::tools::app_test {
 namespace {
 
-// Both are as large as a node's, so that the relay is never the limit.
+// This is as large as a node's, so that the relay is never the limit.
 constexpr std::int32_t kHttp2WindowBytes = 16 << 20;
-constexpr std::uint64_t kHttp2ResetsPerSecond = 100'000;
 
 std::string_view View(const std::uint8_t* bytes, std::size_t size) {
   return {reinterpret_cast<const char*>(bytes), size};
@@ -142,10 +137,7 @@ struct Http2Peer::Callbacks {
       nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, OnStreamClosed);
       nghttp2_option_set_no_http_messaging(options, 1);  // the node checks the fields
       nghttp2_option_set_no_closed_streams(options, 1);
-      if (nghttp2_option_set_stream_reset_rate_limit != nullptr) {
-        nghttp2_option_set_stream_reset_rate_limit(options, kHttp2ResetsPerSecond,
-                                                   kHttp2ResetsPerSecond);
-      }
+      RaiseHttp2RateLimits(options);
       const auto create = self.accept_ ? nghttp2_session_server_new2 : nghttp2_session_client_new2;
       create(&session, callbacks, &self, options);
     }
