@@ -3,8 +3,8 @@
 
 import os
 import re
-import shutil
 import subprocess
+import tempfile
 import unittest
 from pathlib import Path
 
@@ -51,7 +51,12 @@ class Calls(unittest.TestCase):
             )
 
     def test_a_blocking_call_is_noticed(self):
-        self.assertIn("sigsuspend", filter(BLOCKING.search, unreviewed(shutil.which("timeout"))))
+        with tempfile.TemporaryDirectory() as directory:
+            program = Path(directory, "program")
+            source = "#include <signal.h>\nint main() { sigset_t none{}; return sigsuspend(&none); }"
+            command = [os.environ.get("CXX", "c++"), "-x", "c++", "-", "-o", program]
+            subprocess.run(command, input=source, text=True, check=True)
+            self.assertIn("sigsuspend", filter(BLOCKING.search, unreviewed(program)))
 
 
 if __name__ == "__main__":

@@ -87,6 +87,36 @@ class World(SimulationTest):
             ["-1 No such file or directory"] * 2,
         )
 
+    def test_optional_system_calls_fail_as_on_an_old_kernel(self):
+        self.assertEqual(
+            self.lines(
+                """
+            import ctypes
+            libc = ctypes.CDLL(None, use_errno=True)
+            MBIND, PIDFD_OPEN, FUTURE_CALL = 237, 434, 900
+            for number in MBIND, PIDFD_OPEN, FUTURE_CALL:
+                print(libc.syscall(number, os.getpid(), 0), os.strerror(ctypes.get_errno()))
+            print(libc.pidfd_open(os.getpid(), 0), os.strerror(ctypes.get_errno()))"""
+            ),
+            ["-1 Function not implemented"] * 4,
+        )
+
+    def test_ppoll_waits_on_virtual_time(self):
+        self.assertEqual(
+            self.lines(
+                """
+            import ctypes, select, struct
+            ppoll = ctypes.CDLL(None).ppoll
+            read, write = os.pipe()
+            entry = ctypes.create_string_buffer(struct.pack("ihh", read, select.POLLIN, 0))
+            began = time.time()
+            print(ppoll(entry, 1, struct.pack("ll", 86400, 500_000_000), None), round(time.time() - began, 1))
+            os.write(write, b"x")
+            print(ppoll(entry, 1, None, None))"""
+            ),
+            ["0 86400.5", "1"],
+        )
+
     def test_processes_pause_crash_and_spawn(self):
         self.assertEqual(
             self.lines(
