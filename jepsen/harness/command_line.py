@@ -18,6 +18,7 @@ from harness import BUG, HarnessError, INTERRUPTED, INVALID, USAGE, controls, da
 from harness.neighbours import settings as neighbours
 from harness.simulation import capacity, launcher, search
 from harness.timed_search import rotation, run as timed_search
+from harness.timed_search.real_time import RealTime
 from harness.workloads import named as workload_named
 from installation import COMMAND, with_command
 from names import unknown
@@ -395,10 +396,26 @@ def rotation_of(options, inexact=False):
     return rotation.Rotation(given_options(options), lambda chosen: test_plan(argparse.Namespace(**defaults | chosen))[0])
 
 
+def real_time_rotation_of(options, machine):
+    defaults = vars(parse(["test"]))
+
+    def make_plan(chosen):
+        plan, _ = test_plan(argparse.Namespace(**defaults | chosen))
+        plan.nemesis_words = chosen["nemesis"]  # A group may contain faults that the test must leave out.
+        return plan
+    return rotation.Rotation(given_options(options) | {"network": machine.network}, make_plan, machine.unavailable)
+
+
 def do_timed_search(options):
-    tests = rotation_of(options, launcher.needs_inexact())
+    try:
+        tests, jobs, notes = rotation_of(options, launcher.needs_inexact()), capacity.choose(options.jobs), []
+    except launcher.CannotSimulate as error:
+        if options.seeds:  # They stand for simulated tests.
+            raise
+        machine = RealTime.survey(error.reason, options.network)
+        tests, jobs, notes = real_time_rotation_of(options, machine), machine.jobs, machine.notes()
     with results(options) as lines:
-        code, summary = timed_search.TimedSearch(options.seeds, tests.plan_of, options.out, options.fail_fast).run(options.budget, capacity.choose(options.jobs))
+        code, summary = timed_search.TimedSearch(options.seeds, tests.plan_of, options.out, options.fail_fast, notes).run(options.budget, jobs)
         lines.append(summary)
     return code
 

@@ -189,11 +189,12 @@ class Search(SimulationTest):
             self.assertIn("root or user namespaces", said)
             self.assertNotRegex(said, "Repeat it exactly|Halt it|shrinking")
 
-    def test_a_machine_without_a_simulator(self):
-        with mock.patch("platform.machine", return_value="aarch64"):
-            code, said = self.in_process("search --for 1h")
-        self.assertEqual(code, UNAVAILABLE)
-        self.assertIn("test-all", said)
+    def test_seeds_need_a_simulator(self):
+        for words in ("search --for 1h --seeds 1..9", "search --seeds 1..9", "test --simulate"):
+            with mock.patch("platform.machine", return_value="aarch64"):
+                code, said = self.in_process(words)
+            self.assertEqual(code, UNAVAILABLE)
+            self.assertIn("test-all", said)
 
     def test_wrong_options(self):
         for words in ("", "--for 1h -w neighbours", "--for 1h -n nonsense", "--for 1h -w bank --value-bytes 100"):

@@ -34,6 +34,13 @@ SOURCE = INSIDE / "source"
 ENVIRONMENT: dict[str, object] = {}  # further variables of every simulation, for tools that drive an instrumented build
 
 
+class CannotSimulate(HarnessError):
+    def __init__(self, cause: HarnessError) -> None:
+        advice = f"`{COMMAND} search --for 10m` and `{COMMAND} test-all` run tests on real time"
+        super().__init__(f"{cause}. No test was run. {advice}", cause.code)
+        self.reason = str(cause)
+
+
 @dataclasses.dataclass(frozen=True)
 class Exit:
     code: int
@@ -168,7 +175,7 @@ def probe(inexact: bool = False) -> None:
 
 
 def needs_inexact() -> bool:
-    """Whether this machine simulates only without namespaces. Raises an error if it cannot simulate at all."""
+    """Whether this machine simulates only without namespaces. Raises CannotSimulate if it cannot simulate at all."""
     try:
         check_machine()
         with contextlib.suppress(HarnessError):
@@ -177,9 +184,7 @@ def needs_inexact() -> bool:
         probe(inexact=True)
         return True
     except HarnessError as error:
-        raise HarnessError(
-            f"{error}. No test was run. `{COMMAND} test-all` runs tests on real time", error.code
-        ) from None
+        raise CannotSimulate(error) from None
 
 
 def _exchange(process: "subprocess.Popen[bytes]", line: str, on_poll: Callable[[], None]) -> Any:

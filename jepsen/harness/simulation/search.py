@@ -28,7 +28,8 @@ stalls, delays, storage sizes and a slow thread. A failing test is saved with it
 
 With --for, the seed also chooses members, learners, leader leases, regions, timeouts, the load, and the sizes of values and
 batches, in place of the defaults below. Options that you give stay fixed. The search ends with a summary of the properties,
-the situations that occurred and those that were not exercised, also after Ctrl-C.
+the situations that occurred and those that were not exercised, also after Ctrl-C. On a machine that cannot
+simulate, --for without --seeds runs the tests that work on real time, one at a time.
 
   jepsen/run search --for 10m
   jepsen/run search --for 1h --nodes 5 --lease-reads on --fail-fast

@@ -5,6 +5,7 @@ import shutil
 import subprocess
 import tempfile
 import threading
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -48,9 +49,18 @@ def attempt(plan: Plan, cancelled: threading.Event) -> Trial:
         return attempt_in(Path(name), plan, cancelled)
 
 
-def attempt_in(directory: Path, plan: Plan, cancelled: threading.Event) -> Trial:
+def simulate(directory: Path, plan: Plan, cancelled: threading.Event) -> Trial:
+    return _judge(plan, directory, run.record(plan, directory, lambda _: None, cancelled))
+
+
+def attempt_in(
+    directory: Path,
+    plan: Plan,
+    cancelled: threading.Event,
+    runner: Callable[[Path, Plan, threading.Event], Trial] = simulate,
+) -> Trial:
     try:
-        return _judge(plan, directory, run.record(plan, directory, lambda _: None, cancelled))
+        return runner(directory, plan, cancelled)
     except HarnessError as error:
         if not (directory / "node1.log").exists():  # No node has started, so the options are at fault.
             raise
@@ -66,6 +76,13 @@ def save(tried: Trial, files: Path, directory: Path) -> None:
         render(directory / "history.jsonl", directory / "results.json", directory / "report.html")
 
 
+def deciding_checkers(results: dict[str, Any]) -> tuple[str, ...]:
+    """Returns the checkers that caused a verdict other than valid."""
+    return tuple(
+        row["name"] for row in results["checkers"] if row["valid"] == results["valid"] and row["valid"] is not True
+    )
+
+
 def _judge(plan: Plan, directory: Path, recorded: run.Recorded) -> Trial:
     path = directory / "results.json"
     done = subprocess.run(
@@ -79,7 +96,5 @@ def _judge(plan: Plan, directory: Path, recorded: run.Recorded) -> Trial:
         raise HarnessError(f"the history could not be checked: {done.stderr.strip()}", BUG)
     code = outcome.amend(path, recorded.rows, recorded.notes, recorded.summary())
     results = json.loads(path.read_text(encoding="utf-8"))
-    checkers = tuple(
-        row["name"] for row in results["checkers"] if row["valid"] == results["valid"] and row["valid"] is not True
-    )
+    checkers = deciding_checkers(results)
     return Trial(plan, code, checkers, recorded.faults, recorded.trace, recorded.seconds, results=results)

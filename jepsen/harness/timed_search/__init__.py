@@ -9,5 +9,6 @@
     charts.py      the charts of that page
     families.py    groups the faults for the charts
     failures.py    saves and shrinks failed tests, and saves one valid test
+    real_time.py   runs the tests on a machine that cannot simulate
     run.py         the workers, progress and interruption
 """

@@ -31,9 +31,9 @@ class Failures:
         return saved
 
     def shrink_if_first(self, failed: trial.Trial, saved: Path, cancelled: threading.Event) -> None:
-        """Shrinking costs up to two dozen tests, so later violations keep their length."""
+        """Shrinking costs up to two dozen replays of a simulation, so later violations keep their length."""
         with self._lock:
-            if failed.code != INVALID or self._has_shrunk:
+            if failed.code != INVALID or not failed.plan.simulate or self._has_shrunk:
                 return
             self._has_shrunk = True
         shrunk = Shrinker(failed, lambda plan: trial.attempt(plan, cancelled)).run()

@@ -80,7 +80,7 @@ def _failures(summary: Json) -> str:
     return _section(
         "failures",
         "Failures",
-        f"Each command replays its test.{omitted}",
+        f"Each command {'replays' if views.is_simulated(summary) else 'repeats'} its test.{omitted}",
         _failure_list(first) + _folded(f"{len(rest)} more", _failure_list(rest)),
     )
 

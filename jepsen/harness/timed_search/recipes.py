@@ -1,5 +1,6 @@
 """Combinations of workloads and faults that aim at one kind of bug each, with the cheapest and most telling first."""
 
+from collections.abc import Collection
 from typing import Any
 
 from net import profile
@@ -10,6 +11,11 @@ class Recipe:
 
     def __init__(self, workloads: str, nemeses: str, **options: Any) -> None:
         self.workloads, self.nemeses, self.options = workloads.split(), nemeses.split(), options
+
+    def without(self, faults: Collection[str]) -> "Recipe | None":
+        """Returns None if all its faults are among these."""
+        rest = [name for name in self.nemeses if name not in faults]
+        return Recipe(" ".join(self.workloads), " ".join(rest), **self.options) if rest or not self.nemeses else None
 
 
 PATIENT = {"timeout": 8, "clients": 60}  # Retries outlast a restart, and enough clients remain for new calls.

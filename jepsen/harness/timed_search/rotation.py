@@ -5,7 +5,7 @@ A search begins with one test of each recipe. Then the recipes alternate with a 
 
 import math
 import random
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 from typing import Any
 
 import nemesis
@@ -45,16 +45,19 @@ def new_seeds() -> range:
 
 
 class Rotation:
-    def __init__(self, given: Options, make_plan: Callable[[Options], Plan]) -> None:
-        """`given` are the user's options, which stay fixed. Raises an error if they leave no test."""
+    def __init__(self, given: Options, make_plan: Callable[[Options], Plan], unavailable: Collection[str] = ()) -> None:
+        """`given` are the user's options, which stay fixed. Raises an error if they leave no test.
+
+        The rotation never chooses an `unavailable` fault."""
         defaults = {"nemesis": "none", "network": "proxy" if "profile" in given else "virtual"}
         self._given, self._make_plan = given, lambda options: make_plan(defaults | options)
         self.workloads = self._usable_workloads()
         self.faults: list[str] = (
             plans.parse_nemeses(given["nemesis"])
             if "nemesis" in given
-            else [name for name in nemesis.REGISTRY if name in SOLITARY or name not in search.ONLY_IF_NAMED]
+            else [name for name in nemesis.REGISTRY if _is_rotated(name) and name not in unavailable]
         )
+        self._recipes = [rest for recipe in RECIPES if (rest := recipe.without(unavailable))]
 
     def plan_of(self, seed: int) -> Plan:
         chance = random.Random(f"{seed}/rotation")
@@ -78,11 +81,12 @@ class Rotation:
     def _recipe(self, seed: int, chance: random.Random) -> tuple[Recipe, int]:
         """Returns the recipe, and a number that chooses among its workloads."""
         period, position = divmod(seed - 1, PERIOD)
-        if position < len(RECIPES):
-            return RECIPES[position], 0
-        step, is_aimed = divmod(position - len(RECIPES), 2)
+        count = len(self._recipes)
+        if position < count:
+            return self._recipes[position], 0
+        step, is_aimed = divmod(position - count, 2)
         if is_aimed:
-            return RECIPES[step % len(RECIPES)], 1 + period + step // len(RECIPES)
+            return self._recipes[step % count], 1 + period + step // count
         return self._sweep(period, step, chance), 0
 
     def _sweep(self, period: int, step: int, chance: random.Random) -> Recipe:
@@ -90,7 +94,7 @@ class Rotation:
         lap, place = divmod(step, len(self.workloads) + len(self.faults))
         subjects = [*self.workloads, *self.faults]
         random.Random(f"{period}/{lap}").shuffle(subjects)
-        subjects.sort(key=lambda name: any(name in (one.workloads[0], *one.nemeses) for one in RECIPES))
+        subjects.sort(key=lambda name: any(name in (one.workloads[0], *one.nemeses) for one in self._recipes))
         subject = subjects[place]
         sociable = [name for name in self.faults if not _is_solitary(name)]
         companions = chance.sample(sociable, min(len(sociable), chance.randint(2, MAX_COMPANIONS)))
@@ -119,6 +123,10 @@ class Rotation:
         if errors and (is_named or not usable):
             raise errors[0]
         return usable
+
+
+def _is_rotated(fault: str) -> bool:
+    return fault in SOLITARY or fault not in search.ONLY_IF_NAMED
 
 
 def _is_solitary(fault: str) -> bool:

@@ -7,13 +7,13 @@ import os
 import tempfile
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from harness import BUG, HarnessError, INTERRUPTED, INVALID, VALID, test
 from harness.plan import Plan
 from harness.simulation import capacity, run as simulation, trial
-from harness.timed_search import page, rotation, service, views
+from harness.timed_search import page, real_time, rotation, service, views
 from harness.timed_search.failures import Failures
 from harness.timed_search.summary import Json, Summary, describe
 from processes import undisturbed
@@ -39,10 +39,18 @@ class TimeLimit(threading.Event):
 
 
 class TimedSearch:
-    def __init__(self, seeds: range | None, plan_of: Callable[[int], Plan], out: str | None, fail_fast: bool) -> None:
+    def __init__(
+        self,
+        seeds: range | None,
+        plan_of: Callable[[int], Plan],
+        out: str | None,
+        fail_fast: bool,
+        notes: Sequence[str] = (),
+    ) -> None:
         seeds = seeds or rotation.new_seeds()
         self._first_seed, self._pending, self._plan_of, self._fail_fast = seeds[0], iter(seeds), plan_of, fail_fast
-        self._notes = [simulation.INEXACT] if plan_of(seeds[0]).inexact else []
+        first = plan_of(seeds[0])
+        self._notes, self._simulated = [*notes, *([simulation.INEXACT] if first.inexact else [])], first.simulate
         self._directory: Path = test.new_directory("search", out)
         self._journal = self._directory / "tests.jsonl"
         self._summary, self._failures = Summary(), Failures(self._directory)
@@ -97,6 +105,7 @@ class TimedSearch:
             "first_seed": self._first_seed,
             "interrupted": interrupted,
             "running": running,
+            "simulated": self._simulated,
             "notes": self._notes,
             "directory": str(self._directory),
         }
@@ -108,7 +117,7 @@ class TimedSearch:
 
     def _work(self, cores: set[int]) -> None:
         os.sched_setaffinity(0, cores)
-        with contextlib.suppress(KeyboardInterrupt):  # A cancelled simulation raises it.
+        with contextlib.suppress(KeyboardInterrupt):  # A cancelled test raises it.
             while not self._cancelled.is_set() and (seed := next(self._pending, None)) is not None:
                 with tempfile.TemporaryDirectory(prefix="quorate-trial-") as files:
                     self._test(self._plan_of(seed), Path(files))
@@ -116,7 +125,7 @@ class TimedSearch:
     def _attempt(self, plan: Plan, files: Path) -> trial.Trial:
         limit = TimeLimit(plan, files / "history.jsonl", self._cancelled)
         try:
-            return trial.attempt_in(files, plan, limit)
+            return trial.attempt_in(files, plan, limit, trial.simulate if plan.simulate else real_time.run)
         except KeyboardInterrupt:
             if self._cancelled.is_set():
                 raise

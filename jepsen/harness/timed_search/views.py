@@ -58,14 +58,19 @@ def varied_failures(summary: Json) -> list[Json]:
     return sorted(summary["failures"], key=lambda line: line not in firsts.values())
 
 
+def is_simulated(summary: Json) -> bool:
+    return bool(summary.get("simulated", True))
+
+
 def headline(summary: Json) -> str:
     if not summary["tests"]:
         return "No test finished, so no property was checked. Give the search more time."
     state = "was still running when it wrote this page" if summary["running"] else "was interrupted"
-    return (
-        f"{_tests(summary)} simulated {summary['simulated_seconds'] / 60:,.1f} minutes in {summary['seconds']:,.0f} s."
-        + (f" The search {state}." if summary["interrupted"] else "")
+    work = (
+        f"simulated {summary['simulated_seconds'] / 60:,.1f} minutes" if is_simulated(summary) else "ran on real time"
     )
+    ending = f" The search {state}." if summary["interrupted"] else ""
+    return f"{_tests(summary)} {work} in {summary['seconds']:,.0f} s.{ending}"
 
 
 def overdue(summary: Json) -> list[tuple[str, str]]:
