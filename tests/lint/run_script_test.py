@@ -15,6 +15,7 @@ HEADERS = (
 CMAKE = r"""
 [ "$1" != --version ] || { echo "cmake version ${CMAKE_VERSION:-3.25.1}"; exit; }
 touch "build/$2/build.ninja"
+echo "GCC 99.1, RocksDB 42.0" >"build/$2/versions.txt"
 for setting in "${@:3}"; do echo "${setting#-D}" | sed 's/=/:BOOL=/'; done >>"build/$2/CMakeCache.txt"
 """
 CONDA = 'mkdir -p "$4/bin" "$4/conda-meta"; cp "$HOME/bin/ninja" "$4/bin"'
@@ -90,6 +91,11 @@ class RocksDbVersions(Machine):
             command = ["cmake", f"-DRocksDB_VERSION={version}", "-P", str(ROOT / "cmake/RocksDbVersion.cmake")]
             self.assertEqual(subprocess.run(command, capture_output=True, check=False).returncode, status, version)
 
+    def test_an_older_one_than_the_oldest_tested_is_rejected(self) -> None:
+        for version in ("6.11.4", "7.7.8"):
+            self.install(version)
+            self.assertIn("RocksDB 7.8 or later", self.build_for_cluster(1))
+
     def test_apt_and_then_conda_follow_an_unsafe_one(self) -> None:
         self.install("8.5.4")
         self.fake("id", "echo 0")
@@ -102,6 +108,28 @@ class RocksDbVersions(Machine):
         self.install("8.5.4")
         self.install("9.10.0", "own")
         self.build_for_cluster(CMAKE_PREFIX_PATH=f"{self.home}/own")
+
+
+class OldestVersions(Machine):
+    def configure(self, *settings: str) -> "subprocess.CompletedProcess[str]":
+        (self.home / "include/nghttp2/nghttp2ver.h").write_text('#define NGHTTP2_VERSION "1.68.0"\n')
+        usual = ("NGHTTP2_INCLUDE_DIR=include", "CMAKE_CXX_COMPILER_ID=GNU", "CMAKE_CXX_COMPILER_VERSION=13.3.0")
+        command = ["cmake", *(f"-D{one}" for one in (*usual, *settings)), "-P", str(ROOT / "cmake/Versions.cmake")]
+        return subprocess.run(command, cwd=self.home, capture_output=True, text=True, check=False)
+
+    def test_accepted_versions_are_recorded(self) -> None:
+        self.assertEqual(self.configure("RocksDB_VERSION=8.9.1").returncode, 0)
+        self.assertEqual((self.home / "versions.txt").read_text(), "GCC 13.3.0, RocksDB 8.9.1, nghttp2 1.68.0\n")
+
+    def test_older_ones_are_rejected_by_name(self) -> None:
+        for setting, name in (
+            ("CMAKE_CXX_COMPILER_VERSION=11.4.0", "GCC 11.4.0"),
+            ("RocksDB_VERSION=6.11.4", "RocksDB 6.11.4"),
+            ("spdlog_VERSION=1.9.2", "spdlog 1.9.2"),
+        ):
+            done = self.configure(setting)
+            self.assertEqual(done.returncode, 1)
+            self.assertIn(f"{name} is not supported", done.stderr)
 
 
 class Dependencies(Machine):
@@ -250,6 +278,23 @@ class Building(Machine):
         self.assertIn("-DQUORATE_LARGE_HEAP=ON", calls_with(64000))
         self.assertIn("-j 2 ", calls_with(10000))
         self.assertIn("-DQUORATE_LARGE_HEAP=OFF", calls_with(4000))
+
+    def test_a_failed_first_build_names_the_versions_and_the_conda_command(self):
+        failing = '[ "$3" = build.ninja ] || exit 1'
+        self.fake("ninja", failing)
+        output = self.shell("./run sim --seeds '1 2'", 1)
+        self.assertIn("the first build failed with GCC 99.1, RocksDB 42.0.", output)
+        self.assertIn("\n  QUORATE_TOOLCHAIN=conda ./run sim --seeds 1\\ 2\nThat needs micromamba", output)
+        self.fake("micromamba", CONDA)
+        output = self.shell("./run build", 1, QUORATE_TOOLCHAIN="conda")
+        self.assertIn("the first build failed with", output)
+        self.assertNotIn("QUORATE_TOOLCHAIN=conda", output)
+
+    def test_a_later_failure_is_not_blamed_on_the_versions(self):
+        self.build_for_cluster()
+        self.fake("ninja", '[ "$3" = build.ninja ] || exit 1')
+        self.assertNotIn("first build", self.build_for_cluster(1))
+        self.assertIn("first build", self.shell("./run build", 1))
 
     def test_progress_and_errors_are_shown_without_a_terminal(self):
         self.fake("ninja", '[ "$3" != build.ninja ] || exit 0; echo "[1/9] Building a.o"; printf "a.cc: error"; exit 1')

@@ -1,5 +1,5 @@
 # Configures and builds for ./run. Needs progress.sh, build_progress.sh and dependencies.sh.
-# shellcheck disable=SC2154  # dependencies.sh sets `toolchain`
+# shellcheck disable=SC2154  # dependencies.sh sets `toolchain`, and ./run sets `invocation`
 
 # The compiler's peak for one library, which is compiled as one file. QUORATE_LARGE_HEAP raises it, to save time.
 readonly mebibytes_per_job=3072 mebibytes_per_large_job=4608
@@ -100,19 +100,35 @@ configure() {
   mapfile -t -O ${#settings[@]} settings < <(heap_setting "$preset")
   [ ${#settings[@]} -gt 0 ] || return 0
   say "configuring build/$preset"
-  quietly configuring cmake --preset "$preset" "${settings[@]}" ||
-    die "CMake failed. If it cannot use this system's compiler or libraries, see docs/operations/platforms.md," \
-      "or try QUORATE_TOOLCHAIN=conda"
+  quietly configuring cmake --preset "$preset" "${settings[@]}" || die "CMake failed.$(advice_on_versions)"
+}
+
+# Prints nothing if this command already uses conda-forge, or cannot.
+advice_on_versions() {
+  [[ $toolchain = system && ! $invocation =~ ^\./run\ (package|fuzz) ]] || return 0
+  printf '\n%s' "If this system's compiler or libraries are the cause, use tested versions from conda-forge:" \
+    "  QUORATE_TOOLCHAIN=conda $invocation"
+  find_conda >/dev/null || printf '\n%s' "That needs micromamba, mamba or conda. See docs/operations/platforms.md."
+}
+
+# fail_build PRESET GOAL: if the same targets have been built before, an edit is the likely cause, and the errors suffice.
+fail_build() {
+  ! grep -qsxF -- "$2" "build/$1/goals.txt" || exit 1
+  die "the first build failed with $(cat "build/$1/versions.txt").$(advice_on_versions)"
 }
 
 # build PRESET [TARGETS...]: after `prepare`.
 build() {
-  local preset=$1 jobs plan; shift
+  local preset=$1 jobs plan goal; shift
+  goal=${*:-all}
   configure "$preset"
   jobs=$(job_count "$preset")
   quietly configuring ninja -C "build/$preset" build.ninja
   plan=$(planned_steps "build/$preset" "$@")
-  [[ $plan != *'no work to do'* ]] || return 0
-  say "building build/$preset"
-  NINJA_STATUS='[%f/%t] ' ninja -C "build/$preset" -j "$jobs" "$@" 2>&1 | show_build_progress "build/$preset" "$jobs" "$plan"
+  if [[ $plan != *'no work to do'* ]]; then
+    say "building build/$preset"
+    NINJA_STATUS='[%f/%t] ' ninja -C "build/$preset" -j "$jobs" "$@" 2>&1 | show_build_progress "build/$preset" "$jobs" "$plan" ||
+      fail_build "$preset" "$goal"
+  fi
+  grep -qsxF -- "$goal" "build/$preset/goals.txt" || echo "$goal" >>"build/$preset/goals.txt"
 }

@@ -32,12 +32,14 @@ include_directories() {
   compiler -x c++ -E -v /dev/null 2>&1 | sed -n 's/^ \(\/[^ ]*\)$/\1/p' || printf '%s\n' /usr/local/include /usr/include
 }
 
-# has_no_unsafe_rocksdb INCLUDE_DIRECTORIES...: applies the rule of cmake/RocksDbVersion.cmake to the first RocksDB, if any.
-has_no_unsafe_rocksdb() {
-  local directory
+# has_no_unsupported_rocksdb INCLUDE_DIRECTORIES...: applies the rules of cmake/Versions.cmake and RocksDbVersion.cmake to the
+# first RocksDB, if any.
+has_no_unsupported_rocksdb() {
+  local directory version
   for directory in "$@"; do
     [ -f "$directory/rocksdb/version.h" ] || continue
-    [[ $(awk '/^#define ROCKSDB_M(AJ|IN)OR / { printf "%s.", $3 }' "$directory/rocksdb/version.h") != 8.[1-6]. ]]
+    version=$(awk '/^#define ROCKSDB_M(AJ|IN)OR / { n = n * 100 + $3 } END { print n }' "$directory/rocksdb/version.h")
+    ((version >= 708 && (version < 801 || version > 806)))
     return
   done
 }
