@@ -1,4 +1,4 @@
-"""What the checks of the Debian packages share."""
+"""What the checks in a minimal Debian system share."""
 
 import os
 import platform
@@ -51,13 +51,16 @@ def run(*command):
 class System:
     """A Debian system in a directory. Each command mounts /proc in its own namespace, so no mount is left behind."""
 
-    def __init__(self, root, archive):
+    def __init__(self, root, archive=None, suite=None):
+        """Without an archive, it installs the suite, by default that of this machine."""
         self.root = root
         root.mkdir()
         if archive:
             run("tar", "--extract", "--numeric-owner", "--file", archive, "--directory", root)
         else:
-            run("debootstrap", "--variant=minbase", platform.freedesktop_os_release()["VERSION_CODENAME"], root)
+            run(
+                "debootstrap", "--variant=minbase", suite or platform.freedesktop_os_release()["VERSION_CODENAME"], root
+            )
         root.chmod(0o755)
         for name in ("etc/resolv.conf", "etc/hosts"):
             (root / name).unlink(missing_ok=True)
