@@ -62,7 +62,7 @@ spec:
                 matchLabels: {app: quorate}
       containers:
         - name: quorated
-          image: quorate:0.20.0  # built from the Dockerfile: add your registry
+          image: quorate:0.21.0  # built from the Dockerfile: add your registry
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -177,7 +177,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: quorate:0.20.0
+              image: quorate:0.21.0
               imagePullPolicy: IfNotPresent
               command: [quorate, backup, --dir, /backups, --keep, "7", --deadline, 1m]
               securityContext:
