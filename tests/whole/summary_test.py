@@ -108,6 +108,30 @@ class Service(unittest.TestCase):
             },
         )
 
+    def test_the_p99_shows_slow_reads_that_were_served(self):
+        def p99(slow):
+            reads = [read(1, "eventual", returned=SECOND + (400_000 if i < slow else 1000)) for i in range(200)]
+            return measured(*reads)["none", "eventual", False].p99_us
+
+        self.assertTrue(1000 <= p99(slow=2) <= 1100)
+        self.assertTrue(400_000 <= p99(slow=3) <= 440_000)
+
+    def test_only_an_impaired_follower_counts_as_sick(self):
+        leader = {"sample": 1, "at": SECOND, "role": "leader", "term": 2, "leader": 1}
+        deposed = {"sample": 2, "at": SECOND, "role": "leader", "term": 1, "leader": 2}
+        for faults, is_sick in (
+            ([fault("pause-one", 2, 6, nodes=[2])], True),
+            ([fault("disk-stuck", 2, 6, nodes=[3])], True),
+            ([fault("pause-one", 2, 6, nodes=[1])], False),
+            ([fault("pause-one", 2, 3, nodes=[2])], False),
+            ([fault("slow", 2, 6, nodes=[2, 3])], False),
+            ([fault("kill-one", 2, 6, nodes=[2])], False),
+            ([fault("pause-one", 2, 6, nodes=[2]), fault("halves", 3, 6, nodes=[3])], False),
+        ):
+            found = measured(leader, deposed, *faults, read(4, "eventual"))
+            self.assertEqual((service.SICK_FOLLOWER, "eventual", False) in found, is_sick, faults)
+            self.assertEqual(sum(row["operations"] for row in summed([], found)["service"]), 1)
+
     def test_mirrors_and_calls_that_do_not_wait_are_left_out(self):
         self.assertEqual(
             measured(
@@ -161,6 +185,12 @@ class Views(unittest.TestCase):
         )
         [row] = [row for row in charts.service(result, pinned=False).split("<tr") if ">Partitions<" in row]
         self.assertRegex(row, r">99\.9%<.*of 10,000.*>2 s stale")
+
+    def test_a_cell_has_the_p99_of_all_its_tests(self):
+        group = Group(service.SICK_FOLLOWER, "bounded", False)
+        result = summed([], {group: Tally(90, 90, 0, {1000: 90})}, {group: Tally(10, 10, 0, {23_000: 10})})
+        [row] = [row for row in charts.service(result, pinned=False).split("<tr") if ">One sick follower<" in row]
+        self.assertRegex(row, r">100%<.*p99 23 ms")
 
     def test_the_grid_counts_tests_and_a_violation_marks_its_cell(self):
         result = summed([tried(1), tried(2, ["halves", "star"]), tried(3, ["star"], "strong")])

@@ -6,7 +6,7 @@ from html import escape
 
 import situations
 from harness.timed_search import families
-from harness.timed_search.service import NO_FAULT, RECOVERY, SEVERAL, Tally
+from harness.timed_search.service import NO_FAULT, RECOVERY, SEVERAL, SICK_FOLLOWER, Tally
 from harness.timed_search.summary import Json
 from report.words import duration, plural
 
@@ -39,14 +39,17 @@ def _service_cell(level: str, tally: Tally) -> str:
     stale = "" if age is None else f"<mark>{duration(age)} stale</mark>" if age else "<small>none stale</small>"
     return (
         f'<td data-level="{level}" class="{"few" if tally.operations < FEW_OPERATIONS else ""}"><b>{percent:g}%</b> '
-        f"<small>of {tally.operations:,}</small>{bar(percent / 100)}{stale}"
+        f"<small>of {tally.operations:,}</small>{bar(percent / 100)}"
+        f"<small>p99 {duration(tally.p99_us)}</small> {stale}"
     )
 
 
 def _service_row(title: str, rows: list[Json], style: str = "") -> str:
     tallies: dict[str, Tally] = defaultdict(Tally)
     for row in rows:
-        tallies[row["level"]].add(row["operations"], row["served"], row["worst_staleness_us"])
+        tallies[row["level"]].add(
+            row["operations"], row["served"], row["worst_staleness_us"], dict(row["latencies_us"])
+        )
     cells = "".join(_service_cell(level, tallies[level]) for level in LEVELS)
     return f'<tr class="{style}"><th scope="row" title="{escape(families.description(title))}">{escape(title)}{cells}'
 
@@ -54,13 +57,14 @@ def _service_row(title: str, rows: list[Json], style: str = "") -> str:
 def service(summary: Json, pinned: bool) -> str:
     """Each family's row is the sum of the rows of its faults, which follow it."""
     by_fault: dict[str, list[Json]] = defaultdict(list)
-    for row in summary["service"]:
+    for row in summary["service"] + summary["sick_follower"]:
         if row["pinned"] == pinned:
             by_fault[row["fault"]].append(row)
     style = "service pinned" if pinned else "service unpinned"
     if not by_fault:
         return f'<p class="{style}">The tests recorded no such operations.</p>'
     body = _service_row("No fault", by_fault.pop(NO_FAULT, []))
+    body += _service_row("One sick follower", by_fault.pop(SICK_FOLLOWER, []))
     last = "".join(
         _service_row(title, by_fault.pop(name))
         for name, title in ((SEVERAL, "Several at once"), (RECOVERY, "Just after a fault"))

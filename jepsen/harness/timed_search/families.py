@@ -17,7 +17,7 @@ MODULES = {
 OTHER = "Other"  # such as a user's own nemeses
 
 
-def _family_of(fault: str) -> str:
+def family_of(fault: str) -> str:
     module = nemesis.REGISTRY.get(fault, nemesis.Nemesis).__module__.rpartition(".")[2]
     return next((family for family, modules in MODULES.items() if module in modules), OTHER)
 
@@ -26,7 +26,7 @@ def grouped(faults: Iterable[str]) -> dict[str, list[str]]:
     """Returns the families that are not empty, in a fixed order."""
     families: dict[str, list[str]] = {family: [] for family in (*MODULES, OTHER)}
     for fault in sorted(faults):
-        families[_family_of(fault)].append(fault)
+        families[family_of(fault)].append(fault)
     return {family: members for family, members in families.items() if members}
 
 

@@ -100,7 +100,7 @@ def _levels(summary: Json) -> str:
     only_pinned = all(row["pinned"] for row in summary["service"])
     lead = (
         "The share of operations that were served before their timeout during each kind of fault, "
-        "and the <mark>worst measured staleness</mark> of a read."
+        "their 99th percentile of latency, and the <mark>worst measured staleness</mark> of a read."
     )
     return _section(
         "levels",
@@ -112,6 +112,7 @@ def _levels(summary: Json) -> str:
 <input type="checkbox" id="single"><label for="single">Show each fault</label>
 {charts.service(summary, pinned=False)}{charts.service(summary, pinned=True)}
 <p class="note">Staleness is the time since a client first saw a write that the read missed.
+A sick follower is paused, cut off or slowed while no other fault is active. Its operations also count in their fault’s row.
 A pinned operation cannot avoid a node that is down. Some faults stop all nodes.
 Workloads, timeouts and bounds vary between tests, and a waiting client sends fewer operations, so a share is not an uptime.
 Faint bars have fewer than {charts.FEW_OPERATIONS} operations.</p>""",

@@ -1,18 +1,25 @@
-"""Counts the writes and reads that were served during each fault, and measures how stale the reads were."""
+"""Counts the writes and reads that were served during each fault, and measures their latency and staleness."""
 
 import bisect
 import math
-from collections import defaultdict
-from dataclasses import dataclass
+from collections import Counter, defaultdict
+from collections.abc import Mapping
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import NamedTuple
 
 import nemesis
+from harness.timed_search import families
 from report import observed, recovery, staleness
 from report.causes import Json
 from report.history import History, read_history
 
 NO_FAULT, SEVERAL, RECOVERY = "none", "several", "recovery"  # in place of a fault's name
+SICK_FOLLOWER = "sick follower"  # These operations also count for their fault.
+# The families of faults that impair a node, and leave it running.
+SICKNESSES = ("Partitions", "Bad links", "Pauses", "Storage faults")
+STOP_THEIR_NODE = ("disk-eio", "disk-glitch", "power-loss")  # although they are storage faults
+LATENCY_STEP = 1.1  # Latencies are rounded up to a power of this, so that those of many tests can be added up.
 
 
 class Group(NamedTuple):
@@ -26,12 +33,44 @@ class Tally:
     operations: int = 0
     served: int = 0
     worst_staleness_us: int | None = None
+    latencies_us: Counter[int] = field(default_factory=Counter, compare=False)  # of all that returned
 
-    def add(self, operations: int, served: int, staleness_us: int | None) -> None:
+    def add(self, operations: int, served: int, staleness_us: int | None, latencies_us: Mapping[int, int]) -> None:
         self.operations += operations
         self.served += served
         if staleness_us is not None:
             self.worst_staleness_us = max(self.worst_staleness_us or 0, staleness_us)
+        for latency, count in latencies_us.items():
+            self.latencies_us[latency] += count
+
+    @property
+    def p99_us(self) -> int | None:
+        slower = self.latencies_us.total() // 100
+        for latency in sorted(self.latencies_us, reverse=True):
+            if (slower := slower - self.latencies_us[latency]) < 0:
+                return latency
+        return None
+
+    def to_json(self) -> Json:
+        return vars(self) | {"p99_us": self.p99_us, "latencies_us": sorted(self.latencies_us.items())}
+
+
+def _rounded(latency_us: int) -> int:
+    return math.ceil(LATENCY_STEP ** math.ceil(math.log(max(latency_us, 1), LATENCY_STEP)))
+
+
+def _leader_at(history: History, at: float) -> int | None:
+    """The history has only the samples of leaders. A deposed leader has a lower term."""
+    samples = zip(*(history.samples[name] for name in ("at", "term", "node")))
+    leaders = [(term or 0, node) for sampled, term, node in samples if sampled < at]
+    return int(max(leaders)[1]) if leaders else None
+
+
+def _makes_one_follower_sick(history: History, fault: Json) -> bool:
+    is_sickness = fault["injected"] and families.family_of(fault["fault"]) in SICKNESSES
+    if not is_sickness or len(fault["nodes"]) != 1 or fault["fault"] in STOP_THEIR_NODE:
+        return False
+    return _leader_at(history, fault["at"]) not in (None, *fault["nodes"])
 
 
 class _Timeline:
@@ -39,6 +78,7 @@ class _Timeline:
 
     def __init__(self, history: History) -> None:
         self._faults = [fault | {"until": fault["until"] or math.inf} for fault in history.faults]
+        self._sick = [fault for fault in self._faults if _makes_one_follower_sick(history, fault)]
         self._recovery = recovery.limit_of(history, {})
         self._starts = sorted(
             {
@@ -67,6 +107,11 @@ class _Timeline:
         name = self._names[bisect.bisect_right(self._starts, invoked) - 1]
         return self.fault_of(returned, None) if name == NO_FAULT and returned else name
 
+    def has_sick_follower(self, name: str, invoked: int, returned: int | None) -> bool:
+        """`name` is the operation's fault."""
+        end = returned or math.inf
+        return any(one["fault"] == name and one["at"] <= end and invoked < one["until"] for one in self._sick)
+
 
 def _is_comparable(row: Json) -> bool:
     """False for a call that gives up early, a read of the past, and a write that its session must reject."""
@@ -76,7 +121,7 @@ def _is_comparable(row: Json) -> bool:
 
 def _outcome(row: Json) -> Json:
     """Drops what is costly to read. An incomparable operation is marked as not waiting, because it can prove a read stale."""
-    for name in ("sample", "value", "result"):
+    for name in ("value", "result") if row.get("role") == "leader" else ("sample", "value", "result"):
         row.pop(name, None)
     return row if _is_comparable(row) else row | {"on_unmet": "refuse"}
 
@@ -88,8 +133,10 @@ def measure(path: Path, all_pinned: bool = False) -> dict[Group, Tally]:
     tallies: dict[Group, Tally] = defaultdict(Tally)
     for i, age in enumerate(staleness.measure(history)):
         if (level := observed.level_of(history, i)) and observed.waited(history, i):
-            group = Group(
-                timeline.fault_of(ops["invoked"][i], ops["returned"][i]), level, all_pinned or bool(ops["node"][i])
-            )
-            tallies[group].add(1, observed.was_served(history, i), age)
+            invoked, returned = ops["invoked"][i], ops["returned"][i]
+            fault = timeline.fault_of(invoked, returned)
+            latency = {} if returned is None else {_rounded(returned - invoked): 1}
+            for name in (fault, SICK_FOLLOWER) if timeline.has_sick_follower(fault, invoked, returned) else (fault,):
+                group = Group(name, level, all_pinned or bool(ops["node"][i]))
+                tallies[group].add(1, observed.was_served(history, i), age, latency)
     return dict(tallies)

@@ -3,7 +3,7 @@
 import shlex
 import statistics
 from collections import Counter, defaultdict
-from dataclasses import asdict, dataclass, field
+from dataclasses import dataclass, field
 from typing import Any
 
 import nemesis
@@ -12,7 +12,7 @@ from harness import BUG, INVALID, UNKNOWN, VALID
 from harness.plan import Plan, workloads
 from harness.simulation import search
 from harness.simulation.trial import Trial
-from harness.timed_search.service import Group, NO_FAULT, Tally
+from harness.timed_search.service import Group, NO_FAULT, SICK_FOLLOWER, Tally
 from installation import COMMAND
 from report import causes, coverage, properties
 from report.properties import HOLDS, NOT_CHECKED, VIOLATED
@@ -97,7 +97,7 @@ class Summary:
 
     def add_service(self, tallies: dict[Group, Tally]) -> None:
         for group, tally in tallies.items():
-            self._service[group].add(tally.operations, tally.served, tally.worst_staleness_us)
+            self._service[group].add(tally.operations, tally.served, tally.worst_staleness_us, tally.latencies_us)
 
     def add_unfinished(self, plan: Plan, took: float) -> None:
         """Records a test that the end of the search has cancelled."""
@@ -150,6 +150,7 @@ class Summary:
             "faults": dict(self._faults),
             "settings": dict(self._settings),
         }
+        service = [group._asdict() | tally.to_json() for group, tally in sorted(self._service.items())]
         return {
             "verdict": search.WORDS[self.code].lower(),
             "tests": sum(self._verdicts.values()),
@@ -160,7 +161,8 @@ class Summary:
             "crashes": dict(self._crashes),
             "unfinished": self._unfinished,
             "example": self._example,
-            "service": [group._asdict() | asdict(tally) for group, tally in sorted(self._service.items())],
+            "service": [row for row in service if row["fault"] != SICK_FOLLOWER],
+            "sick_follower": [row for row in service if row["fault"] == SICK_FOLLOWER],
             "grid": {
                 workload: {fault: dict(tests) for fault, tests in row.items()} for workload, row in self._grid.items()
             },
