@@ -62,6 +62,8 @@ struct ScanRequest {
   std::size_t prefix_bytes = 0;
   std::uint64_t cursor_at_node = 0;  // see ScanCursors
   bool waits_for_place = true;       // instead of failing at the connection's limit on scans
+  // A later page fails with kCursorExpired if its node is silent, and another could take over.
+  bool leaves_silent_node = false;
 };
 
 struct WatchRequest {

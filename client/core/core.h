@@ -5,6 +5,9 @@
 //   router.h               chooses nodes and makes attempts, by the rules in client/retry
 //   attempt.h              prepares a request for one node
 //   node_evidence.h        updates the node table from the outcomes of calls
+//   read_racer.h           decides when a slow read also asks another node
+//   rival_attempts.h       the attempts of such a read
+//   read_floor.h           keeps races from making weak reads go back
 //   watch_router.h         chooses the nodes for watches
 //   leader_inquiry.h       avoids copies of a write while the leader is silent
 //   call_progress.h        what postpones the deadline of a bulk transfer
@@ -40,6 +43,7 @@
 #include "client/core/member_refresher.h"
 #include "client/core/release_finisher.h"
 #include "client/core/restore_recovery.h"
+#include "client/core/rival_attempts.h"
 #include "client/core/router.h"
 #include "client/core/session_manager.h"
 #include "client/net/codec.h"
@@ -105,8 +109,10 @@ class Core final : public std::enable_shared_from_this<Core>,
     router_.OnNodeReady();
   }
   void OnLeaderFound() override { router_.OnLeaderFound(); }
-  void OnRequestLost(Call& call, const Node& node, const Breakage& breakage,
-                     TimePoint now) override {
+  void OnNodeSilent(const Node& node) override { router_.OnNodeSilent(node); }
+  void OnRequestLost(Call& call, const Connection& connection, const Node& node,
+                     const Breakage& breakage, TimePoint now) override {
+    if (HasRivals(call)) TurnToAttemptAt(call, connection);
     router_.OnRequestLost(call, node, breakage, now);
   }
   void OnNodeDown(const Node& node, const Breakage& breakage, TimePoint now) override {

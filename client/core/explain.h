@@ -3,6 +3,7 @@
 #pragma once
 
 #include <chrono>
+#include <cstdint>
 #include <optional>
 #include <string_view>
 #include <utility>
@@ -21,15 +22,16 @@ inline void RecordAttemptStart(Call& call, const Node& node, TimePoint now) {
   attempt.node = node.id;
   attempt.rung = read.sla != nullptr ? read.sla->at : 0;
   attempt.sent = std::chrono::floor<std::chrono::microseconds>(now - call.times.started);
-  read.attempt_open = true;
+  read.open_attempt = static_cast<std::uint32_t>(read.explanation->attempts.size());
 }
 
 // `error` is absent on success, and `reply` is null if the node did not answer. Only the first call
 // after RecordAttemptStart() has an effect.
 inline void RecordAttemptEnd(Call& call, std::optional<ErrorCode> error, std::string_view detail,
                              const wire::ReplyHeader* reply = nullptr) {
-  if (!std::exchange(call.read.attempt_open, false)) return;
-  Attempt& attempt = call.read.explanation->attempts.back();
+  const std::uint32_t number = std::exchange(call.read.open_attempt, 0);
+  if (number == 0) return;
+  Attempt& attempt = call.read.explanation->attempts[number - 1];
   const auto elapsed = Clock::now() - call.times.started;
   attempt.took = std::chrono::ceil<std::chrono::microseconds>(elapsed) - attempt.sent;
   attempt.refused = error;

@@ -15,7 +15,7 @@ namespace {
 
 // While all nodes are stale, a client probes each of them at most this often for all its watches.
 constexpr milliseconds kStaleProbeInterval{1000};
-// Watches return to a nearer node that was stale only after this time.
+// Watches return to a nearer node that was stale or outrun only after this time.
 constexpr milliseconds kStaleNodePause{30'000};
 // A node that sends other replies counts as silent only when a watch is overdue by this much,
 // and no transfer is under way.
@@ -35,7 +35,8 @@ std::uint64_t RecentlyStale(const NodeTable& nodes, milliseconds max_age, TimePo
 }
 
 bool MayReturnTo(const Node& node, milliseconds max_age, TimePoint now) {
-  return !node.lagging && (node.watch_age <= max_age || now >= node.watched_at + kStaleNodePause);
+  if (node.lagging || now < node.outrun_at + kStaleNodePause) return false;
+  return node.watch_age <= max_age || now >= node.watched_at + kStaleNodePause;
 }
 
 // The text has no current figures, so that it changes only when the cause does.
@@ -56,16 +57,32 @@ std::string DescribeStaleWatch(const Call& call, const WatchState& watch) {
 
 }  // namespace
 
+bool WatchRouter::ShouldLeave(const Node& node, TimePoint now) {
+  const Node* nearest = node.lagging ? selector_.Nearest(now) : nullptr;
+  return nearest != nullptr && !nearest->lagging;
+}
+
+// `watch_node_` must be usable.
+Node& WatchRouter::ChooseFirst(milliseconds max_age, TimePoint now) {
+  Node* nearest = selector_.Nearest(now);
+  if (ShouldLeave(*watch_node_, now)) {
+    displaced_ = true;
+    return *nearest;
+  }
+  if (nearest == nullptr || !MayReturnTo(*nearest, max_age, now)) return *watch_node_;
+  if (nearest == watch_node_ && !selector_.is_displaced()) displaced_ = false;
+  const bool move = displaced_ || NodeSelector::IsClearlyNearer(*nearest, *watch_node_);
+  return move ? *nearest : *watch_node_;
+}
+
 Node* WatchRouter::Choose(const Call& call, TimePoint now) {
   const WatchState& watch = call.watch();
   const RouteProgress& route = call.route;
   if (route.asked == 0) {
-    Node* nearest = selector_.Nearest(now);
     if (watch_node_ != nullptr && nodes_.Usable(*watch_node_, now)) {
-      const bool move = nearest != nullptr && MayReturnTo(*nearest, watch.max_age(), now) &&
-                        NodeSelector::IsClearlyNearer(*nearest, *watch_node_);
-      return move ? nearest : watch_node_;
+      return &ChooseFirst(watch.max_age(), now);
     }
+    Node* nearest = selector_.Nearest(now);
     if (nearest != nullptr && !watch.has_page()) return nearest;
   }
   std::uint64_t avoid = route.asked;
@@ -109,6 +126,12 @@ void WatchRouter::OnReply(Call& call, WatchReply reply, TimePoint now) {
 // Other replies on the connection show that the node is only busy, or that the link is slow.
 void WatchRouter::OnOverdue(Call& call, TimePoint now) {
   const WatchState& watch = call.watch();
+  if (!call.pinned() && !watch.has_page() && ShouldLeave(*call.route.last_node, now)) {
+    QUORATE_CLIENT_SITUATION("client-watch-lagging-node");
+    call.connection().Release(call);
+    RestartRound(call);
+    return Route(call, now);
+  }
   const TimePoint due =
       call.attempt.sent_at + watch.hold() + call.route.last_node->round_trip.value();
   const TimePoint last_sign = std::max(due, call.connection().last_received());

@@ -1,7 +1,9 @@
-// Chooses the nodes for watches. A watch stays with its node while that node is fresh and no other
-// is clearly nearer. A stale watch asks each other node once, and reports trouble if none of them
-// is fresh either.
+// Chooses the nodes for watches. A watch stays with its node while that node is fresh, reads have
+// not found it to lag, and no other is clearly nearer. A stale watch asks each other node once, and
+// reports trouble if none of them is fresh either.
 #pragma once
+
+#include <chrono>
 
 #include "client/call/call.h"
 #include "client/call/watch_state.h"
@@ -36,10 +38,12 @@ class WatchRouter {
   void Route(Call& call, TimePoint now);
   // A node has answered the call, which has been released from its connection.
   void OnReply(Call& call, WatchReply reply, TimePoint now);
-  // The call is in flight, and its reply is late.
+  // The call is in flight, and its reply is late or its node has been found to lag.
   void OnOverdue(Call& call, TimePoint now);
 
  private:
+  bool ShouldLeave(const Node& node, TimePoint now);
+  Node& ChooseFirst(std::chrono::milliseconds max_age, TimePoint now);
   Node* Choose(const Call& call, TimePoint now);
   void RestartRound(Call& call);
   void EndRound(Call& call, TimePoint now);
@@ -50,6 +54,7 @@ class WatchRouter {
   CallScheduler& scheduler_;
   Host& host_;
   Node* watch_node_ = nullptr;  // where watches that are not pinned ask first
+  bool displaced_ = false;      // they have left a lagging node, and will return to the nearest
 };
 
 }  // namespace quorate::internal

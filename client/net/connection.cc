@@ -7,6 +7,7 @@
 #include <cstring>
 #include <utility>
 
+#include "client/net/page_codec.h"
 #include "client/net/silence_probe.h"
 #include "client/proto/receipt.h"
 #include "client/tls/pipe_listener.h"
@@ -26,6 +27,7 @@ constexpr std::size_t kKeepBytes = 576 << 10;
 constexpr std::chrono::milliseconds kSignIn{5000};
 constexpr std::uint64_t kHelloRequest = 0;  // slots start with generation 1: their ids are never 0
 constexpr std::uint64_t kPingRequest = 1;   // nor 1
+constexpr std::uint64_t kCloseRequest = 2;  // nor 2
 constexpr std::uint64_t kMaxConfirmationUs = 60'000'000;
 constexpr std::size_t kMaxClientNameBytes = 128;
 // No longer than the shortest wait for a ping, so that a new request need not move the timer.
@@ -281,6 +283,22 @@ void Connection::Release(Call& call) {
   call.SetUnrouted();
 }
 
+void Connection::Abandon(Call& call) {
+  if (call.opens_cursor()) cursors_.OnAbandoned(call.attempt.frame_id);
+  Release(call);
+}
+
+void Connection::CloseCursor(const wire::Frame& page) {
+  wire::ScanRequest request;
+  request.set_cursor(CursorOfScanPage(page.body));
+  if (request.cursor() == 0 || !closes_cursors()) return;
+  request.set_close(true);
+  const std::size_t before = out_.size();
+  wire::AppendFrame(out_, wire::FrameType::kScan, 0, kCloseRequest, request, std::string_view());
+  stream_queued_ += out_.size() - before;
+  ScheduleFlush();
+}
+
 std::vector<Call*> Connection::Pending() const {
   std::vector<Call*> calls;
   for (const Slot& slot : slots_) {
@@ -363,6 +381,13 @@ void Connection::CheckSocketForProgress(TimePoint now) {
   if (!packets_.Advanced(counters, gets_receipts_)) return;
   last_received_ = last_heard_ = last_transfer_ = now;
   silence_.OnReceived();
+}
+
+bool Connection::IsReceiving() const {
+  if (in_end_ > in_begin_) return true;
+  if (const tls::PipeEnd* pipe = stream_.pipe()) return pipe->has_input();
+  error_code ignored;
+  return stream_.has_partial_record() || stream_.socket().available(ignored) > 0;
 }
 
 bool Connection::SeemsDead(TimePoint now) const {
@@ -550,6 +575,7 @@ bool Connection::TakeReply(const wire::Frame& frame) {
   }
   if (!known && frame.type == wire::FrameType::kHello) TakeNotice(frame);
   if (!known && frame.type == wire::FrameType::kPing) TakePingReply(frame);
+  if (!known && cursors_.TakeAbandoned(frame.request_id)) CloseCursor(frame);
   return true;
 }
 

@@ -121,6 +121,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool signing_in() const { return state_ == State::kHello && sent_password_; }
   bool answers_pings() const { return answers_pings_; }
   std::uint32_t scan_version() const { return scan_version_; }
+  bool closes_cursors() const { return scan_version_ >= wire::kClosingScanVersion; }
   ScanCursors& cursors() { return cursors_; }
   // The leader according to the handshake or the last ping. 0: none, or the node knows no pings.
   std::uint64_t reported_leader() const { return reported_leader_; }
@@ -129,6 +130,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // See SilenceDetector. A node that does not answer pings is never silent.
   bool silent() const { return silence_.silent(); }
   bool SeemsDead(TimePoint now) const;
+  // Whether a part of a reply has arrived, or bytes wait for this process to read them.
+  bool IsReceiving() const;
 
   // A request waits for this connection, so it is neither spare nor a probe. This has no effect
   // once the handshake has been sent.
@@ -155,6 +158,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // Forgets a pending call: a reply that comes later is dropped. Its frame still leaves, so that a
   // write released from a connection that lives on may yet be executed.
   void Release(Call& call);
+  // Releases a call that has no reply. If that turns out to open a scan cursor, it is closed.
+  void Abandon(Call& call);
+  // Closes the cursor of a first page that nobody will read, if it has one.
+  void CloseCursor(const wire::Frame& page);
   // Hands what is queued to the socket now, as far as that takes it.
   void Flush();
   std::vector<Call*> Pending() const;

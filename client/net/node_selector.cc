@@ -79,8 +79,20 @@ Node* NodeSelector::Nearest(TimePoint now) {
   if (usable && nearest_as_of_ == nodes_.revision()) return nearest_;
   nearest_as_of_ = nodes_.revision();
   Node* best = NearestExcept(0, now);
-  if (!usable || (best != nullptr && ShouldReplaceNearest(*best))) nearest_ = best;
+  if (!usable || (best != nullptr && ShouldReplaceNearest(*best))) {
+    if (home_ == nullptr && nearest_ != nullptr && nearest_->outrun) home_ = nearest_;
+    nearest_ = best;
+  }
+  if (home_ != nullptr) ReturnHome(now);
   return nearest_;
+}
+
+// A healthy node loses a race now and then. Without the return, equally near nodes would not keep
+// their shares of the clients, and a gateway would leave its own node for good.
+void NodeSelector::ReturnHome(TimePoint now) {
+  const bool recovered = IsCandidate(*home_, now) && !home_->lagging;
+  if (recovered && (nearest_ == nullptr || !IsClearlyNearer(*nearest_, *home_))) nearest_ = home_;
+  if (nearest_ == home_ || home_->former) home_ = nullptr;
 }
 
 Node* NodeSelector::ChooseFollower(const Node& leader, TimePoint now) const {
@@ -121,6 +133,7 @@ Node* NodeSelector::FollowerForStrongRead(TimePoint now) {
 bool NodeSelector::CouldImprove(TimePoint now) {
   const Node* nearest = Nearest(now);
   if (nearest == nullptr || nearest->lagging || HasDistantPeers(*nearest)) return true;
+  if (is_displaced()) return true;
   const nanoseconds time = nearest->round_trip.value();
   return time > RequiredGain(*nearest, time, *nearest);
 }

@@ -22,6 +22,9 @@ class NodeSelector {
   // Returns a follower if it clearly answers a strong read sooner than the leader, otherwise null.
   Node* FollowerForStrongRead(TimePoint now);
 
+  // Whether Nearest() has left a node because it was outrun, and has not returned yet.
+  bool is_displaced() const { return home_ != nullptr; }
+
   // Whether `node` is so much nearer than `current` that a change is worthwhile.
   static bool IsClearlyNearer(const Node& node, const Node& current);
   // Whether measuring the other nodes could change a choice.
@@ -30,11 +33,13 @@ class NodeSelector {
  private:
   bool IsCandidate(const Node& node, TimePoint now) const;
   bool ShouldReplaceNearest(const Node& best) const;
+  void ReturnHome(TimePoint now);
   Node* ChooseFollower(const Node& leader, TimePoint now) const;
 
   const NodeTable& nodes_;
 
   Node* nearest_ = nullptr;
+  Node* home_ = nullptr;
   std::uint64_t nearest_as_of_ = 0;  // NodeTable::revision()
 
   Node* follower_ = nullptr;

@@ -88,4 +88,11 @@ bool DecodeScanPage(std::string_view body, bool keys_only, ScanPage& out) {
   return field.intact();
 }
 
+std::uint64_t CursorOfScanPage(std::string_view body) {
+  for (wire::FieldCursor field(body); field.Next();) {
+    if (field.tag() == wire::VarintTag(wire::ScanPage::kCursorFieldNumber)) return field.number();
+  }
+  return 0;
+}
+
 }  // namespace quorate::internal

@@ -2,6 +2,7 @@
 // more objects for each item.
 #pragma once
 
+#include <cstdint>
 #include <string_view>
 
 #include "quorate/read.h"
@@ -11,5 +12,7 @@ namespace quorate::internal {
 // Sets items, count, next.id and marks_attached. Returns false if `body` is malformed. `keys_only`
 // drops the values, which older nodes send regardless of the request.
 bool DecodeScanPage(std::string_view body, bool keys_only, ScanPage& out);
+// Returns the cursor of the next page, or 0.
+std::uint64_t CursorOfScanPage(std::string_view body);
 
 }  // namespace quorate::internal

@@ -5,6 +5,7 @@
 #include <chrono>
 #include <cstdint>
 #include <map>
+#include <set>
 
 #include "quorate/token.h"
 
@@ -47,11 +48,17 @@ class ScanCursors {
     if (const auto found = pages_.find(id); found != pages_.end()) found->second.unanswered = false;
   }
 
+  // Nobody will read the first page that this request asked for.
+  void OnAbandoned(std::uint64_t frame_id) { abandoned_.insert(frame_id); }
+  // Returns true, once, for the reply to such a request.
+  bool TakeAbandoned(std::uint64_t frame_id) { return abandoned_.erase(frame_id) > 0; }
+
  private:
   // Well above the 30 s for which a node keeps an unused cursor.
   static constexpr std::chrono::minutes kAbandonedAfter{2};
 
   std::map<std::uint64_t, Page> pages_;
+  std::set<std::uint64_t> abandoned_;
 };
 
 }  // namespace quorate::internal

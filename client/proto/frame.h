@@ -26,6 +26,8 @@ namespace quorate::wire {
 inline constexpr std::uint8_t kProtocolVersion = 1;
 // The HelloReply.scan_version from which a node has separators, and one cursor for each page.
 inline constexpr std::uint32_t kListingScanVersion = 1;
+// The one from which it has ScanRequest.close.
+inline constexpr std::uint32_t kClosingScanVersion = 2;
 
 // The values of HelloReply.feature_version from which a node has these features.
 inline constexpr std::uint32_t kGuardKeyVersion = 9;

@@ -29,6 +29,13 @@ struct Calls : AsyncLeaseCalls {
   using AsyncLeaseCalls::MakeKeepLease;
 };
 
+// The next page of a scan. If its caller `can_resume` with a new scan, it leaves a silent node.
+inline CallPtr MakeLaterPage(Cursor cursor, const ScanOptions& options, bool can_resume) {
+  CallPtr call = Calls::MakeScanNext(cursor, options);
+  std::get<ScanRequest>(call->request).leaves_silent_node = can_resume && options.node == 0;
+  return call;
+}
+
 // A delay counts towards a call's timeout, so a delayed call gets a timeout of its own.
 inline CallPtr Delayed(CallPtr call, std::chrono::milliseconds delay) {
   constexpr std::chrono::milliseconds kTimeAfterDelay{2000};

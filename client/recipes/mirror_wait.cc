@@ -3,6 +3,9 @@
 // The mirror's watch stays silent after a write outside its range. A waiter therefore sends a
 // probe: a second watch, which the node answers as soon as it has reached the token. Cancelling the
 // mirror's own watch instead would leave an abandoned request on the node for each wait.
+//
+// A watch cannot tell a lagging node from a quiet range. A longer wait therefore also sends one
+// read that needs the token. If another node wins its race, the client's watches move there.
 #include <algorithm>
 #include <chrono>
 #include <memory>
@@ -54,6 +57,10 @@ class MirrorWaiter : public std::enable_shared_from_this<MirrorWaiter> {
       if (const Token from = BeginProbeIfDue()) {
         state_->loop->Post([self = shared_from_this(), from] { self->SendProbe(from); });
       }
+      if (Clock::now() >= read_at_) {
+        read_at_ = TimePoint::max();
+        state_->loop->Post([self = shared_from_this()] { self->SendRead(); });
+      }
       Sleep();
     }
   }
@@ -99,7 +106,7 @@ class MirrorWaiter : public std::enable_shared_from_this<MirrorWaiter> {
     const Mirror::State& state = *state_;
     const MutexLock lock(state.mutex);  // A long wait must not delay a fork.
     if (IsIncludedIn(state.at) || failure_) return;
-    const TimePoint wake = state.at ? std::min(deadline_, probe_at_) : deadline_;
+    const TimePoint wake = state.at ? std::min({deadline_, probe_at_, read_at_}) : deadline_;
     state.updated.wait_for(state.mutex, std::min(TimeUntil(wake), kMirrorEndCheck));
   }
 
@@ -118,6 +125,17 @@ class MirrorWaiter : public std::enable_shared_from_this<MirrorWaiter> {
           self->state_->updated.notify_all();
         });
     core->Submit(std::move(probe));
+  }
+
+  void SendRead() const {
+    const std::shared_ptr<Core> core = state_->core.lock();
+    if (core == nullptr || !token_) return;
+    const milliseconds left = std::max(TimeUntil(deadline_), milliseconds(1));
+    auto options = ScanOptions().Level(AtLeast(token_)).SessionGuarantees(false).Timeout(left);
+    options.Limit(1).KeysOnly().SinglePage().Cancellation(state_->stop);
+    CallPtr read = Calls::MakeScan(state_->range, options);
+    read->handler = Handler<ScanPage>([](const Result<ScanPage>& /*page*/) {});
+    core->Submit(std::move(read));
   }
 
   // Only the mirror's own watch applies changes, and recovers from errors.
@@ -143,7 +161,8 @@ class MirrorWaiter : public std::enable_shared_from_this<MirrorWaiter> {
   const Token token_;
   const TimePoint deadline_;
   milliseconds pause_ = kFirstMirrorProbePause;
-  TimePoint probe_at_ = Clock::now() + pause_;  // the maximum while a probe is outstanding
+  TimePoint probe_at_ = Clock::now() + pause_;        // the maximum while a probe is outstanding
+  TimePoint read_at_ = Clock::now() + kMinRaceDelay;  // for the waiting thread alone
   std::optional<Error> failure_;
 };
 

@@ -115,6 +115,10 @@ class Fields(unittest.TestCase):
         )
         self.assertEqual(after(first).code, Code.CURSOR_EXPIRED)
         self.assertEqual(wire.first(scan(*listing, (10, 1)).result, 5), b"d/b/")  # single_page and resume
+        for _ in range(20):  # more than a connection may keep open
+            page = scan(*listing)
+            self.assertEqual(scan((7, wire.first(page.result, 3)), (13, 1)).code, Code.OK)  # close
+            self.assertEqual(after(page).code, Code.CURSOR_EXPIRED)
 
     def test_range_opening(self):
         def acquire(token, or_open_only=0):

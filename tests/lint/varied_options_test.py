@@ -12,7 +12,7 @@ LABELS = "request_id traceparent"
 VARIED = {
     "Options": {
         "forms/options.cc": "dial_timeout max_pending_bytes session_guarantees observer wait_for_nodes traceparent "
-        "gateway recover_after_restore",
+        "gateway recover_after_restore race_reads",
         "worker.cc": "endpoints name timeout tls sign_in routes",
     },
     "CallOptions": {"forms/options.h": f"{LABELS} timeout cancellation"},

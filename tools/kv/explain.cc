@@ -86,6 +86,9 @@ std::string Account(const Attempt& attempt) {
               : "  " + attempt.address;
   if (attempt.rung > 0) text += ", rung " + std::to_string(attempt.rung + 1);
   text += ": ";
+  if (attempt.refused == ErrorCode::kCancelled) {
+    return text + "no answer after " + Time(attempt.took) + " (" + attempt.detail + ")\n";
+  }
   if (attempt.refused) {
     text += "rejected with " + std::string(ToString(*attempt.refused));
   } else {

@@ -163,6 +163,9 @@ struct Options {
   bool recover_after_restore = true;
   // Sends `sign_in` in plaintext to nodes on loopback. Only `quorated --dev` accepts that.
   bool sign_in_without_tls = false;
+  // A slow read that is not pinned also asks another node, and the first answer counts. Switch this
+  // off to save traffic between zones. A read may then wait for a sick node until its deadline.
+  bool race_reads = true;
 
   Options& Endpoints(std::vector<std::string> value) { return endpoints = std::move(value), *this; }
   Options& ClusterId(std::uint64_t value) { return cluster_id = value, *this; }
@@ -184,6 +187,7 @@ struct Options {
   }
   Options& Gateway(bool value = true) { return gateway = value, *this; }
   Options& RecoverAfterRestore(bool value) { return recover_after_restore = value, *this; }
+  Options& RaceReads(bool value) { return race_reads = value, *this; }
 };
 
 // What calls without options of their own take: status, snapshots, members, session operations.

@@ -247,6 +247,7 @@ class NativeConnection {
   // The later pages of a scan have the state of the first.
   bool OnScan(const Frame& frame, std::string_view bytes) {
     auto request = Decode<wire::ScanRequest>(frame.header);
+    if (request.close()) return node_.Send(bytes);
     if (request.cursor() != 0) {
       std::unique_lock lock(mutex_);
       const auto scan = cursors_.extract(request.cursor());

@@ -22,6 +22,7 @@ Options ChooseClientOptions(Variety& variety, const Habits& habits, std::uint64_
   options.wait_for_nodes = variety.Of(0.15);
   options.gateway = habits.workers_per_client > 1 && variety.Of(0.3);
   options.recover_after_restore = !variety.Of(0.2);
+  options.race_reads = !variety.Of(0.2);
   options.traceparent = ChooseTraceparent(variety);
   if (variety.Of(0.3)) {
     // A call has at most two values. The limit is tight, so that a leak in the count reaches it.

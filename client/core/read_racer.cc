@@ -1,0 +1,158 @@
+#include "client/core/read_racer.h"
+
+#include <algorithm>
+#include <memory>
+#include <variant>
+
+#include "client/common/situation.h"
+#include "client/core/rival_attempts.h"
+
+namespace quorate::internal {
+
+using std::chrono::nanoseconds;
+
+namespace {
+
+// A waiting read looks this often at least, because a new measurement may allow its race.
+constexpr std::chrono::milliseconds kMaxRaceCheckInterval{100};
+
+// Twice the time that a healthy `node` needs for a read that it must confirm with a quorum. A
+// lagging node reports a long confirmation, so the way through `other` limits that time. A race is
+// also pointless before two round trips to `other`.
+nanoseconds UsualReadTime(const Node& node, const Node& other) {
+  nanoseconds confirmation = node.confirmation.value_or(nanoseconds(0));
+  if (other.confirmation) {
+    confirmation = std::min(confirmation, *other.confirmation + other.round_trip.value());
+  }
+  const nanoseconds longer =
+      std::max(node.round_trip.value() + confirmation, other.round_trip.value());
+  return std::max<nanoseconds>(kMinRaceDelay, 2 * longer);
+}
+
+// A count can take long at a healthy node.
+bool IsCount(const Call& call) {
+  const auto* scan = std::get_if<ScanRequest>(&call.request);
+  return scan != nullptr && scan->count_only;
+}
+
+// Whether waiting is no reason for a race at the moment. The cursor of a scan that loses would stay
+// open for 30 s at an older node.
+bool HasExcuse(const Call& call) {
+  const Node& node = *call.route.last_node;
+  if (!call.in_flight()) return node.connection == nullptr || node.connection->signing_in();
+  const Connection& connection = call.connection();
+  if (connection.silent()) return false;
+  const bool costly = IsCount(call) || (call.opens_cursor() && !connection.closes_cursors());
+  return (costly && !node.lagging) || connection.IsReceiving();
+}
+
+TimePoint WaitingSince(const Call& call) {
+  const TimePoint raced = call.route.race != nullptr ? call.route.race->extended : TimePoint{};
+  if (!call.in_flight()) return std::max(raced, call.times.started);
+  return std::max({raced, call.attempt.sent_at, call.connection().last_transfer()});
+}
+
+// One node may be known by two addresses.
+bool IsSameMember(const Node& one, const Node& other) {
+  return &one == &other || (one.id != 0 && one.id == other.id);
+}
+
+bool IsAwaiting(const Call& call, const Node& node) {
+  const auto is_there = [&](const RivalAttempt& rival) { return IsSameMember(*rival.node, node); };
+  return IsSameMember(*call.route.last_node, node) ||
+         (HasRivals(call) && std::ranges::any_of(call.route.race->rivals, is_there));
+}
+
+}  // namespace
+
+// A call that waits for a handshake moves only to an open connection, because further handshakes
+// would prolong a storm of them.
+std::uint64_t ReadRacer::UnsuitableNodes(const Call& call) const {
+  std::uint64_t unsuitable = call.route.corrupt;
+  for (const auto& node : nodes_.nodes()) {
+    const bool too_old = node->round_trip.known() && call.needs_feature() &&
+                         node->feature_version < call.feature_version;
+    const bool unavailable =
+        node->denied() || node->founding || (call.connecting() && !node->ready());
+    if (too_old || unavailable || IsAwaiting(call, *node)) unsuitable |= node->bit();
+  }
+  return unsuitable;
+}
+
+Node* ReadRacer::ChooseExcept(const Call& call, std::uint64_t avoid, TimePoint now) const {
+  const auto allowed = [&](const Node* node) {
+    return node != nullptr && (avoid & node->bit()) == 0 && nodes_.Usable(*node, now);
+  };
+  if (call.wants_leader() && allowed(nodes_.leader())) return nodes_.leader();
+  if (Node* nearest = selector_.NearestExcept(avoid, now)) return nearest;
+  Node* unmeasured = nullptr;
+  for (const auto& node : nodes_.nodes()) {
+    const bool better = unmeasured == nullptr || node->dial_failures < unmeasured->dial_failures;
+    if (better && allowed(node.get())) unmeasured = node.get();
+  }
+  return unmeasured;
+}
+
+// A node that has rejected the read may be able to answer by now, for example after an election.
+Node* ReadRacer::ChooseRival(const Call& call, TimePoint now) const {
+  const std::uint64_t unsuitable = UnsuitableNodes(call);
+  Node* untried = ChooseExcept(call, unsuitable | call.route.asked, now);
+  return untried != nullptr || call.once_per_node() ? untried : ChooseExcept(call, unsuitable, now);
+}
+
+// The reads that are left at the loser of a race follow at once, while the other nodes are prompt.
+TimePoint ReadRacer::DueTime(const Call& call, const Node& other) const {
+  const Node& node = *call.route.last_node;
+  const TimePoint since = WaitingSince(call);
+  const bool follows = node.outrun && !other.lagging && call.route.race == nullptr &&
+                       limiter_.last_slow_read() < since;
+  const nanoseconds usual = UsualReadTime(node, other);
+  return since + (follows ? usual : limiter_.Delay(usual));
+}
+
+ReadRacer::Plan ReadRacer::StartIfDue(Call& call, TimePoint now) {
+  const nanoseconds waited = now - WaitingSince(call);
+  const TimePoint later =
+      now + std::clamp<nanoseconds>(waited / 2, kMinRaceDelay / 2, kMaxRaceCheckInterval);
+  Node* const other = ChooseRival(call, now);
+  if (other == nullptr) return {.next_check = later};
+  if (const TimePoint due = DueTime(call, *other); due > now) {
+    return {.next_check = std::min(due, later)};
+  }
+  if (HasExcuse(call)) return {.next_check = later};
+  QUORATE_CLIENT_SITUATION("client-read-raced");
+  std::unique_ptr<Race>& race = call.route.race;
+  if (race == nullptr) race = std::make_unique<Race>(Race{.first = call.route.last_node});
+  race->extended = now;
+  limiter_.OnRaceStarted(now);
+  SetAttemptAside(call);
+  return {.node = other};
+}
+
+Node* ReadRacer::OnLateAnswer(Call& call, TimePoint now) {
+  const Node& node = *call.route.last_node;
+  if (!IsCount(call))
+    limiter_.OnReadEnded(now - call.attempt.sent_at, UsualReadTime(node, node), now);
+  if (call.route.race == nullptr) return nullptr;
+  AbandonRivals(call, ErrorCode::kCancelled, "another node answered first");
+  Node* const first = call.route.race->first;
+  if (IsSameMember(*first, node)) return nullptr;
+  QUORATE_CLIENT_SITUATION("client-race-won");
+  limiter_.OnRaceWon();
+  return first;
+}
+
+// This costs no request, so it also leaves a sick node while the limiter allows no race in time.
+Node* ReadRacer::OnTimedOut(const Call& call, TimePoint now) {
+  Node& node = call.route.race != nullptr ? *call.route.race->first : *call.route.last_node;
+  const Node* const other = ChooseRival(call, now);
+  const nanoseconds usual = UsualReadTime(node, other != nullptr ? *other : node);
+  const nanoseconds waited = now - call.attempt.sent_at;
+  if (call.route.race == nullptr && (other == nullptr || waited < usual || IsCount(call))) {
+    return nullptr;
+  }
+  limiter_.OnReadEnded(waited, usual, now);
+  return &node;
+}
+
+}  // namespace quorate::internal

@@ -1,0 +1,82 @@
+"""The command line and /v1/ beside a follower that is paused or gets the log late. It runs on virtual time."""
+
+import json
+import time
+import unittest
+import urllib.request
+
+import simulated
+from cluster import Cluster
+from net import Condition
+
+LAG_MS = 400
+
+
+@unittest.skipUnless(simulated.ACTIVE, "the latencies are exact only in a simulation")
+class SickFollower(unittest.TestCase):
+    def setUp(self):
+        self.cluster = Cluster(3, network="virtual").__enter__()
+        self.addCleanup(self.cluster.__exit__, None, None, None)
+        self.cluster.wait_ready()
+        self.leader = self.cluster.leader()
+        self.sick, self.other = (node for node in self.cluster if node is not self.leader)
+        self.put()
+
+    def put(self):
+        self.call(self.leader, "keys/k", b"v")
+
+    def call(self, node, path, body=None):
+        """Returns the node that answered, and its index."""
+        request = urllib.request.Request(
+            f"http://{node.http_address[0]}:{node.http_address[1]}/v1/{path}", body, method="PUT" if body else "GET"
+        )
+        request.add_header("Accept", "application/json")
+        with urllib.request.urlopen(request, timeout=10) as reply:
+            last = json.loads(reply.read().splitlines()[-1])
+        return last["node"], last["applied_index"]
+
+    def set_lag(self, condition):
+        self.cluster.network.set({(self.leader.id, self.sick.id): condition})
+
+    def test_v1_leaves_its_lagging_node_without_going_back_and_returns(self):
+        self.assertEqual(self.call(self.sick, "keys/k?read=eventual")[0], self.sick.id)
+        self.set_lag(Condition("slow", ms=LAG_MS))
+        answers = []
+        for _ in range(60):
+            self.put()
+            # A get and a scan use different clients of the node.
+            for path in "keys/k?read=bounded:200ms", "keys/k?read=eventual", "keys?prefix=k&read=eventual":
+                began = time.monotonic()
+                answers.append(self.call(self.sick, path))
+                self.assertLess(time.monotonic() - began, LAG_MS / 2000, path)
+            time.sleep(0.15)
+        indexes = [index for _, index in answers]
+        self.assertEqual(indexes, sorted(indexes))
+        self.assertIn(self.other.id, {node for node, _ in answers})
+        self.assertEqual(self.call(self.sick, f"keys/k?read=eventual&node={self.sick.id}")[0], self.sick.id)
+        self.set_lag(Condition("ok"))
+        for _ in range(12):
+            time.sleep(0.5)
+            node, _ = self.call(self.sick, "keys/k?read=eventual")
+        self.assertEqual(node, self.sick.id)
+
+    def test_the_command_line_explains_both_attempts(self):
+        self.set_lag(Condition("slow", ms=LAG_MS))
+        time.sleep(1)
+        self.cluster.endpoints = lambda: self.sick.endpoint
+        code, out, err = self.cluster.quorate("get", "k", "--read", "bounded:100ms", "--explain")
+        self.assertEqual((code, out), (0, b"v\n"), err)
+        self.assertRegex(err.decode(), rf"(?s)node {self.sick.id} .*no answer after .*answered first.*served")
+
+    def test_endpoints_by_name_do_not_wait_for_a_paused_follower(self):
+        names = self.cluster.endpoints().replace("127.0.0.1", "localhost")
+        self.cluster.endpoints = lambda: names
+        self.sick.pause()
+        self.addCleanup(self.sick.resume)
+        began = time.monotonic()
+        self.assertEqual(self.cluster.quorate("put", "k", "w")[0], 0)
+        self.assertLess(time.monotonic() - began, 0.2)
+
+
+if __name__ == "__main__":
+    unittest.main()

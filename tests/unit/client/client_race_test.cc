@@ -1,0 +1,375 @@
+// Reads, scans and watches beside one sick node.
+#include <gtest/gtest.h>
+
+#include <atomic>
+#include <boost/asio/use_future.hpp>
+#include <chrono>
+#include <cstdint>
+#include <future>
+#include <string>
+#include <thread>
+#include <utility>
+#include <vector>
+
+#include "tests/support/client_test_util.h"
+
+namespace quorate::client_race_test {
+namespace {
+
+using namespace std::chrono_literals;  // NOLINT(google-build-using-namespace)
+using testing::Answer;
+using testing::At;
+using testing::FakeNode;
+using testing::FakeRequest;
+using testing::FakeSession;
+using testing::MakeHint;
+using testing::Script;
+using testing::Silence;
+using testing::Success;
+using testing::UpperLimit;
+
+Script Delayed(std::chrono::milliseconds delay, Script script) {
+  return [delay, next = std::move(script)](FakeSession& session, const FakeRequest& request) {
+    session.After(delay, [next, request](FakeSession& later) { next(later, request); });
+  };
+}
+
+// The node answers pings at once, whatever it does with other requests.
+Script Alive(Script script) {
+  return [next = std::move(script)](FakeSession& session, const FakeRequest& request) {
+    if (request.type != wire::FrameType::kPing) return next(session, request);
+    wire::PingReply reply;
+    reply.set_confirmation_us(1);
+    std::string frame;
+    wire::AppendFrame(frame, request.type, wire::kFlagReply, request.id, reply, std::string_view());
+    session.Raw(std::move(frame));
+  };
+}
+
+// The node's state is at `index`, and a read that needs more waits for ever.
+Script StuckAt(std::uint64_t node, std::uint64_t index) {
+  return [=](FakeSession& session, const FakeRequest& request) {
+    if (request.get().freshness().token().index() > index) return;
+    session.Reply(request, Success(node, index));
+  };
+}
+
+// A page with one key. The scan ends unless `cursor` is set.
+Script Page(std::uint64_t node, const std::string& key, std::uint64_t cursor = 0) {
+  wire::ScanPage page;
+  page.add_items()->set_key(key);
+  page.set_count(1);
+  page.set_cursor(cursor);
+  return [node, body = page.SerializeAsString()](FakeSession& session, const FakeRequest& request) {
+    session.Reply(request, Success(node, 5), body);
+  };
+}
+
+template <typename Condition>
+bool Eventually(const Condition& condition) {
+  const testing::Stopwatch watch;
+  while (!condition() && watch.elapsed() < 60s) std::this_thread::sleep_for(10ms);
+  return condition();
+}
+
+// A client's only endpoint is node 1, which leads, and names node 2.
+class TwoNodes : public ::testing::Test {
+ protected:
+  Options ClientOptions() const { return At({first_.address()}).Timeout(60s); }
+  void Serve(Script first, Script second) {
+    first_.SetScript(Alive(std::move(first)));
+    second_.SetScript(Alive(std::move(second)));
+  }
+  static std::uint64_t NodeOfGet(Client& client, const Level& level = kEventual) {
+    return client.Get("k", {.level = level}).value().certificate.node;
+  }
+
+  FakeNode second_{{.id = 2, .confirmation_us = 1, .scan_version = 2}, Silence};
+  FakeNode first_{{.id = 1,
+                   .leader = MakeHint(1, ""),
+                   .members = {MakeHint(2, second_.address())},
+                   .confirmation_us = 1,
+                   .scan_version = 2},
+                  Silence};
+};
+
+TEST_F(TwoNodes, ASlowReadAlsoAsksAnotherNodeAtEveryLevel) {
+  Serve(Silence, Answer(Success(2, 5)));
+  for (const Level& level : {kStrong, StaleBy(1s), AtLeast({.index = 3}), kEventual}) {
+    Client client(ClientOptions());
+    const testing::Stopwatch watch;
+    EXPECT_EQ(NodeOfGet(client, level), 2U);
+    EXPECT_LT(watch.elapsed(), UpperLimit(30ms));
+  }
+}
+
+TEST_F(TwoNodes, LaterReadsAvoidTheLoserAndReturnOnceItHasRecovered) {
+  std::atomic<int> unanswered = 0;
+  Serve([&](FakeSession&, const FakeRequest&) { ++unanswered; }, Answer(Success(2, 5)));
+  Client client(ClientOptions());
+  for (int i = 0; i < 20; ++i) EXPECT_EQ(NodeOfGet(client), 2U);
+  EXPECT_TRUE(Eventually([&] { return unanswered == 1; }));
+  first_.SetScript(Alive(Answer(Success(1, 5))));
+  EXPECT_TRUE(Eventually([&] { return NodeOfGet(client) == 1; }));
+}
+
+TEST_F(TwoNodes, AllReadsThatWaitAtTheLoserFollow) {
+  Serve(Silence, Answer(Success(2, 5)));
+  Client client(ClientOptions());
+  const testing::Stopwatch watch;
+  std::vector<std::future<Result<GetReply>>> reads(300);
+  for (auto& read : reads) {
+    read = client.AsyncGet("k", {.level = kEventual}, boost::asio::use_future);
+  }
+  for (auto& read : reads) EXPECT_TRUE(read.get());
+  EXPECT_LT(watch.elapsed(), UpperLimit(50ms));
+}
+
+TEST_F(TwoNodes, WritesAndPinnedReadsAndClientsThatOptOutNeverRace) {
+  Serve(Delayed(300ms, Answer(Success(1, 5))), Answer(Success(2, 5)));
+  Client client(ClientOptions());
+  EXPECT_EQ(client.Put("k", "v").value().certificate.node, 1U);
+  EXPECT_EQ(client.Get("k", {.level = kEventual, .node = 1}).value().certificate.node, 1U);
+  Client thrifty(ClientOptions().RaceReads(false));
+  EXPECT_EQ(NodeOfGet(thrifty), 1U);
+  EXPECT_EQ(second_.requests(), 0);
+}
+
+TEST_F(TwoNodes, ALongCountAndAnArrivingReplyDoNotRace) {
+  Serve(Delayed(1s, Page(1, "a")), Answer(Success(2, 5)));
+  Client client(ClientOptions());
+  EXPECT_EQ(client.Scan(Range::All(), {.level = kEventual, .count_only = true}).value().count, 1U);
+  first_.SetScript(Alive([](FakeSession& session, const FakeRequest& request) {
+    std::string frame;
+    wire::AppendFrame(frame, request.type, wire::kFlagReply, request.id, Success(1, 5), "value");
+    session.Raw(frame.substr(0, 20));
+    session.After(80ms, [frame](FakeSession& later) { later.Raw(frame.substr(20)); });
+  }));
+  EXPECT_EQ(NodeOfGet(client), 1U);
+  EXPECT_EQ(second_.requests(), 0);
+}
+
+TEST_F(TwoNodes, SlowNodesGetFewAdditionalRequests) {
+  Serve(Delayed(30ms, Answer(Success(1, 5))), Delayed(30ms, Answer(Success(2, 5))));
+  Options options = ClientOptions();
+  std::atomic<int> attempts = 0;
+  options.observer.on_call = [&](const CallEvent& call) { attempts += call.attempts; };
+  Client client(options);
+  for (int i = 0; i < 200; ++i) ASSERT_TRUE(client.Get("k", {.level = kEventual}));
+  EXPECT_LE(attempts, 210);
+}
+
+TEST_F(TwoNodes, TheExplanationAndTheSpanShowBothAttempts) {
+  for (const std::size_t winner : {0U, 1U}) {
+    Serve(winner == 0 ? Delayed(300ms, Answer(Success(1, 5))) : Silence,
+          winner == 1 ? Answer(Success(2, 5)) : Silence);
+    std::promise<CallSpan> ended;
+    Options options = ClientOptions();
+    options.traceparent = "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01";
+    options.observer.on_span = [&](const CallSpan& span) { ended.set_value(span); };
+    Client client(options);
+    const auto got = client.Get("k", ReadOptions().Level(kEventual).Explain());
+    const std::vector<Attempt>& attempts = got.value().explanation->attempts;
+    ASSERT_EQ(attempts.size(), 2U);
+    EXPECT_EQ(attempts[winner].node, got->certificate.node);
+    EXPECT_EQ(attempts[winner].refused, std::nullopt);
+    EXPECT_EQ(attempts[1 - winner].refused, ErrorCode::kCancelled);
+    EXPECT_GT(attempts[0].took, attempts[1].sent - attempts[0].sent);
+    const CallSpan span = ended.get_future().get();
+    EXPECT_EQ(span.call.attempts, 2);
+    EXPECT_EQ(span.call.node, winner + 1);
+    ASSERT_EQ(span.refusals.size(), 1U);
+    EXPECT_EQ(span.refusals[0].node, 2 - winner);
+  }
+}
+
+TEST_F(TwoNodes, AFailureOfOneNodeLeavesTheOtherAttemptRunning) {
+  const Script close = [](FakeSession& session, const FakeRequest&) { session.Close(); };
+  for (const Script& failure : {testing::Refuse(wire::OVERLOADED), testing::Refuse(wire::INTERNAL),
+                                testing::Refuse(wire::DEADLINE), close}) {
+    Serve(Delayed(300ms, Answer(Success(1, 5))), failure);
+    Client client(ClientOptions());
+    EXPECT_EQ(NodeOfGet(client), 1U);
+    Serve(Delayed(300ms, failure), Delayed(600ms, Answer(Success(2, 5))));
+    Client other(ClientOptions());
+    EXPECT_EQ(NodeOfGet(other), 2U);
+  }
+}
+
+TEST_F(TwoNodes, AFinalErrorDoesNotWaitForTheSickNode) {
+  Serve(Silence, testing::Refuse(wire::DENIED));
+  Client client(ClientOptions());
+  EXPECT_EQ(client.Get("k", {.level = kEventual}).error().code, ErrorCode::kDenied);
+}
+
+TEST_F(TwoNodes, ARaceEndsWithItsDeadlineItsCancellationOrItsClient) {
+  Serve(Silence, Silence);
+  Client client(ClientOptions());
+  EXPECT_EQ(client.Get("k", {.timeout = 100ms}).error().code, ErrorCode::kDeadline);
+  const Cancellation stop = Cancellation::Make();
+  auto cancelled = client.AsyncGet("k", {.cancellation = stop}, boost::asio::use_future);
+  auto closed = client.AsyncGet("k", {}, boost::asio::use_future);
+  std::this_thread::sleep_for(500ms);
+  stop.Cancel();
+  EXPECT_EQ(cancelled.get().error().code, ErrorCode::kCancelled);
+  client.Close();
+  EXPECT_EQ(closed.get().error().code, ErrorCode::kClosed);
+}
+
+TEST_F(TwoNodes, AnOlderAnswerDoesNotWinAgainstTheClientsToken) {
+  Serve(Answer(Success(1, 9)), Answer(Success(2, 5)));
+  Client client(ClientOptions());
+  ASSERT_TRUE(client.Put("k", "v"));
+  first_.SetScript(Alive(Delayed(300ms, Answer(Success(1, 9)))));
+  EXPECT_EQ(NodeOfGet(client), 1U);
+}
+
+TEST_F(TwoNodes, TheNextStepOfAnSlaAvoidsTheSlowNode) {
+  Serve(Silence, [](FakeSession& session, const FakeRequest& request) {
+    if (!request.get().freshness().has_max_age_us()) session.Reply(request, Success(2, 5));
+  });
+  Client client(ClientOptions());
+  const auto got =
+      client.Get("k", ReadOptions().Sla(ParseSla("bounded:1s@500ms>eventual").value()).Explain());
+  const std::vector<Attempt>& attempts = got.value().explanation->attempts;
+  ASSERT_EQ(attempts.size(), 3U);
+  EXPECT_EQ(attempts[2].node, 2U);
+}
+
+TEST_F(TwoNodes, WithoutSessionGuaranteesARaceNeverGoesBack) {
+  Client client(ClientOptions().SessionGuarantees(false));
+  const auto index_of_get = [&] {
+    return client.Get("k", {.level = kEventual}).value().certificate.applied_index;
+  };
+  Serve(StuckAt(1, 9), StuckAt(2, 5));
+  EXPECT_EQ(index_of_get(), 9U);
+  first_.SetScript(Alive(Delayed(300ms, StuckAt(1, 9))));
+  EXPECT_EQ(index_of_get(), 9U);  // The second node is behind.
+  Serve(Silence, StuckAt(2, 20));
+  EXPECT_EQ(index_of_get(), 20U);
+  std::atomic<int> returns = 0;
+  first_.SetScript(Alive([&](FakeSession& session, const FakeRequest& request) {
+    ++returns;
+    StuckAt(1, 9)(session, request);
+  }));
+  EXPECT_TRUE(Eventually([&] { return index_of_get() != 20 || returns > 1; }));
+  EXPECT_GT(returns, 1);
+  EXPECT_EQ(index_of_get(), 20U);
+  first_.SetScript(Silence);
+}
+
+TEST_F(TwoNodes, TheFloorOfARaceDoesNotOutliveARollback) {
+  Serve(Silence, StuckAt(2, 20));
+  Client client(ClientOptions().SessionGuarantees(false));
+  ASSERT_EQ(NodeOfGet(client), 2U);
+  second_.SetScript(Alive([](FakeSession& session, const FakeRequest& request) {
+    if (request.get().freshness().token().index() <= 5) return StuckAt(2, 5)(session, request);
+    session.Refuse(request, wire::FUTURE_TOKEN);
+  }));
+  EXPECT_EQ(client.Get("k", {.level = kEventual}).value().certificate.applied_index, 5U);
+  EXPECT_EQ(client.Get("k", {.level = AtLeast({.index = 6})}).error().code,
+            ErrorCode::kFutureToken);
+}
+
+TEST_F(TwoNodes, TheLosersCursorIsClosed) {
+  std::atomic<std::uint64_t> closed = 0;
+  Serve(
+      [&](FakeSession& session, const FakeRequest& request) {
+        if (!request.scan().close()) return Delayed(300ms, Page(1, "a", 77))(session, request);
+        closed = request.scan().cursor();
+      },
+      Page(2, "a"));
+  Client client(ClientOptions());
+  EXPECT_EQ(client.ScanAll(Range::All(), {.level = kEventual}).value().certificate.node, 2U);
+  EXPECT_TRUE(Eventually([&] { return closed == 77; }));
+}
+
+TEST(ClientRace, AnOlderNodeKeepsItsScanBecauseItCannotCloseACursor) {
+  const FakeNode second({.id = 2}, Page(2, "a"));
+  const FakeNode first({.id = 1, .members = {MakeHint(2, second.address())}, .scan_version = 1},
+                       Delayed(300ms, Page(1, "a")));
+  Client client(At({first.address()}).Timeout(60s));
+  EXPECT_EQ(client.Scan(Range::All(), {.level = kEventual}).value().certificate.node, 1U);
+}
+
+TEST_F(TwoNodes, WholeScansLeaveANodeThatFallsSilentBetweenTwoPages) {
+  const auto pause_after_one_page = [&] {
+    second_.SetScript(Alive(Page(2, "b")));
+    first_.SetScript([](FakeSession& session, const FakeRequest& request) {
+      const bool is_first = request.type == wire::FrameType::kScan && request.scan().cursor() == 0;
+      if (is_first) Page(1, "a", 77)(session, request);
+    });
+  };
+  pause_after_one_page();
+  const testing::Stopwatch watch;
+  Client client(ClientOptions());
+  const ScanPage all = client.ScanAll(Range::All(), {.level = kEventual}).value();
+  ASSERT_EQ(all.items.size(), 1U);  // It has started again, so that it reads one state.
+  EXPECT_EQ(all.items[0].key, "b");
+  Client other(ClientOptions());
+  const auto each = [](Item& /*item*/) { return true; };
+  EXPECT_EQ(other.ForEach(Range::All(), each, {.level = kEventual}).value().count, 2U);
+  EXPECT_LT(watch.elapsed(), UpperLimit(1s));
+  Client pinned(ClientOptions());
+  const auto options = ScanOptions().Level(kEventual).Node(1).Timeout(1s);
+  EXPECT_EQ(pinned.ScanAll(Range::All(), options).error().code, ErrorCode::kDeadline);
+}
+
+// The node has applied `index`. It holds a watch that it cannot advance, and a read that needs
+// more.
+Script MirrorSource(std::uint64_t node, std::uint64_t index) {
+  return [=](FakeSession& session, const FakeRequest& request) {
+    if (request.type == wire::FrameType::kScan) {
+      if (request.scan().freshness().token().index() > index) return;
+      return session.Reply(request, Success(node, index));
+    }
+    wire::WatchRequest watch;
+    ASSERT_TRUE(watch.ParseFromString(request.header));
+    if (watch.from().index() >= index) return;
+    wire::WatchPage page;
+    page.mutable_next()->set_index(index);
+    page.add_changes()->set_key("k");
+    page.mutable_changes(0)->set_index(index);
+    session.Reply(request, testing::Aged(node, index, 0), page.SerializeAsString());
+  };
+}
+
+TEST_F(TwoNodes, AMirrorThatIsWaitedForLeavesALaggingNode) {
+  Serve(MirrorSource(1, 5), MirrorSource(2, 9));
+  Client client(ClientOptions());
+  const Mirror mirror = client.Mirror(Range::All(), MirrorOptions().Quiet(1h).MaxAge(1h));
+  ASSERT_TRUE(mirror.Wait(60s));
+  EXPECT_TRUE(mirror.WaitFor({.index = 9}, UpperLimit(50ms)));
+  EXPECT_TRUE(mirror.Get("k"));
+}
+
+// The endpoints are spelled differently from the advertised addresses.
+class NamedEndpoints : public ::testing::Test {
+ protected:
+  Result<WriteReply> PutBeside(const FakeNode& third) {
+    const std::vector<std::string> endpoints{one_.address(), two_.address(), third.address()};
+    return Client(At(endpoints).DialTimeout(1h).Timeout(60s)).Put("k", "v");
+  }
+
+  const std::vector<wire::Hint> members_{MakeHint(1, "localhost:1"), MakeHint(2, "localhost:2"),
+                                         MakeHint(3, "localhost:3")};
+  const FakeNode one_{{.id = 1, .members = members_}, testing::KeyValueScript(1)};
+  const FakeNode two_{{.id = 2, .members = members_}, testing::KeyValueScript(2)};
+};
+
+TEST_F(NamedEndpoints, ASilentMinorityDelaysTheFirstCallOnlyBriefly) {
+  const testing::Stopwatch watch;
+  EXPECT_TRUE(PutBeside(FakeNode({.id = 3, .answer_hello = false}, nullptr)));
+  EXPECT_LT(watch.elapsed(), UpperLimit(150ms));
+}
+
+TEST_F(NamedEndpoints, ASlowerEndpointOfAnotherClusterIsStillReported) {
+  const FakeNode foreign({.id = 3, .cluster_id = 8, .hello_delay = 20ms}, nullptr);
+  EXPECT_EQ(PutBeside(foreign).error().code, ErrorCode::kWrongCluster);
+  const FakeNode distant({.id = 3, .cluster_id = 8, .hello_delay = 400ms}, nullptr);
+  Client client(At({one_.address(), distant.address()}).DialTimeout(1h).Timeout(60s));
+  EXPECT_EQ(client.Put("k", "v").error().code, ErrorCode::kWrongCluster);
+}
+
+}  // namespace
+}  // namespace quorate::client_race_test
