@@ -39,7 +39,9 @@ bool IsCount(const Call& call) {
 // open for 30 s at an older node.
 bool HasExcuse(const Call& call) {
   const Node& node = *call.route.last_node;
-  if (!call.in_flight()) return node.connection == nullptr || node.connection->signing_in();
+  // A call whose node is ready waits for other endpoints, as it would at any node.
+  if (!call.in_flight())
+    return node.connection == nullptr || node.ready() || node.connection->signing_in();
   const Connection& connection = call.connection();
   if (connection.silent()) return false;
   const bool costly = IsCount(call) || (call.opens_cursor() && !connection.closes_cursors());
@@ -104,8 +106,8 @@ Node* ReadRacer::ChooseRival(const Call& call, TimePoint now) const {
 TimePoint ReadRacer::DueTime(const Call& call, const Node& other) const {
   const Node& node = *call.route.last_node;
   const TimePoint since = WaitingSince(call);
-  const bool follows = node.outrun && !other.lagging && call.route.race == nullptr &&
-                       limiter_.last_slow_read() < since;
+  const bool follows = node.outrun && since <= node.outrun_at && !other.lagging &&
+                       call.route.race == nullptr && limiter_.last_slow_read() < since;
   const nanoseconds usual = UsualReadTime(node, other);
   return since + (follows ? usual : limiter_.Delay(usual));
 }

@@ -284,14 +284,14 @@ void Connection::Release(Call& call) {
 }
 
 void Connection::Abandon(Call& call) {
-  if (call.opens_cursor()) cursors_.OnAbandoned(call.attempt.frame_id);
+  if (call.opens_cursor() || call.leaves_silent_node()) cursors_.OnAbandoned(call.attempt.frame_id);
   Release(call);
 }
 
-void Connection::CloseCursor(const wire::Frame& page) {
+void Connection::CloseCursor(std::uint64_t id_at_node) {
+  if (id_at_node == 0 || !closes_cursors()) return;
   wire::ScanRequest request;
-  request.set_cursor(CursorOfScanPage(page.body));
-  if (request.cursor() == 0 || !closes_cursors()) return;
+  request.set_cursor(id_at_node);
   request.set_close(true);
   const std::size_t before = out_.size();
   wire::AppendFrame(out_, wire::FrameType::kScan, 0, kCloseRequest, request, std::string_view());
@@ -575,7 +575,7 @@ bool Connection::TakeReply(const wire::Frame& frame) {
   }
   if (!known && frame.type == wire::FrameType::kHello) TakeNotice(frame);
   if (!known && frame.type == wire::FrameType::kPing) TakePingReply(frame);
-  if (!known && cursors_.TakeAbandoned(frame.request_id)) CloseCursor(frame);
+  if (!known && cursors_.TakeAbandoned(frame.request_id)) CloseCursor(CursorOfScanPage(frame.body));
   return true;
 }
 

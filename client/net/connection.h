@@ -158,10 +158,10 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // Forgets a pending call: a reply that comes later is dropped. Its frame still leaves, so that a
   // write released from a connection that lives on may yet be executed.
   void Release(Call& call);
-  // Releases a call that has no reply. If that turns out to open a scan cursor, it is closed.
+  // Releases a call that has no reply. If that names a cursor which nobody can use, it is closed.
   void Abandon(Call& call);
-  // Closes the cursor of a first page that nobody will read, if it has one.
-  void CloseCursor(const wire::Frame& page);
+  // Frees the place of a scan that nobody will continue. Does nothing for 0, or at an older node.
+  void CloseCursor(std::uint64_t id_at_node);
   // Hands what is queued to the socket now, as far as that takes it.
   void Flush();
   std::vector<Call*> Pending() const;

@@ -48,7 +48,7 @@ class ScanCursors {
     if (const auto found = pages_.find(id); found != pages_.end()) found->second.unanswered = false;
   }
 
-  // Nobody will read the first page that this request asked for.
+  // Nobody will read the page that this request asked for.
   void OnAbandoned(std::uint64_t frame_id) { abandoned_.insert(frame_id); }
   // Returns true, once, for the reply to such a request.
   bool TakeAbandoned(std::uint64_t frame_id) { return abandoned_.erase(frame_id) > 0; }

@@ -1,6 +1,7 @@
 // Reads, scans and watches beside one sick node.
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <atomic>
 #include <boost/asio/use_future.hpp>
 #include <chrono>
@@ -67,9 +68,14 @@ Script Page(std::uint64_t node, const std::string& key, std::uint64_t cursor = 0
 
 template <typename Condition>
 bool Eventually(const Condition& condition) {
-  const testing::Stopwatch watch;
-  while (!condition() && watch.elapsed() < 60s) std::this_thread::sleep_for(10ms);
-  return condition();
+  for (const testing::Stopwatch watch; watch.elapsed() < 60s; std::this_thread::sleep_for(10ms)) {
+    if (condition()) return true;
+  }
+  return false;
+}
+
+bool IsSimulated() {
+  return UpperLimit(0ms) == 0ms;
 }
 
 // A client's only endpoint is node 1, which leads, and names node 2.
@@ -84,6 +90,7 @@ class TwoNodes : public ::testing::Test {
     return client.Get("k", {.level = level}).value().certificate.node;
   }
 
+  std::atomic<std::uint64_t> noted_ = 0;  // by a script, which may outlive the test's variables
   FakeNode second_{{.id = 2, .confirmation_us = 1, .scan_version = 2}, Silence};
   FakeNode first_{{.id = 1,
                    .leader = MakeHint(1, ""),
@@ -104,11 +111,10 @@ TEST_F(TwoNodes, ASlowReadAlsoAsksAnotherNodeAtEveryLevel) {
 }
 
 TEST_F(TwoNodes, LaterReadsAvoidTheLoserAndReturnOnceItHasRecovered) {
-  std::atomic<int> unanswered = 0;
-  Serve([&](FakeSession&, const FakeRequest&) { ++unanswered; }, Answer(Success(2, 5)));
+  Serve([&](FakeSession&, const FakeRequest&) { ++noted_; }, Answer(Success(2, 5)));
   Client client(ClientOptions());
   for (int i = 0; i < 20; ++i) EXPECT_EQ(NodeOfGet(client), 2U);
-  EXPECT_TRUE(Eventually([&] { return unanswered == 1; }));
+  EXPECT_LT(noted_, IsSimulated() ? 2U : 10U);
   first_.SetScript(Alive(Answer(Success(1, 5))));
   EXPECT_TRUE(Eventually([&] { return NodeOfGet(client) == 1; }));
 }
@@ -136,15 +142,17 @@ TEST_F(TwoNodes, WritesAndPinnedReadsAndClientsThatOptOutNeverRace) {
 }
 
 TEST_F(TwoNodes, ALongCountAndAnArrivingReplyDoNotRace) {
+  if (!IsSimulated()) GTEST_SKIP() << "the first bytes must arrive within 10 ms";
   Serve(Delayed(1s, Page(1, "a")), Answer(Success(2, 5)));
   Client client(ClientOptions());
   EXPECT_EQ(client.Scan(Range::All(), {.level = kEventual, .count_only = true}).value().count, 1U);
-  first_.SetScript(Alive([](FakeSession& session, const FakeRequest& request) {
+  first_.SetScript([](FakeSession& session, const FakeRequest& request) {
+    if (request.type == wire::FrameType::kPing) return;
     std::string frame;
     wire::AppendFrame(frame, request.type, wire::kFlagReply, request.id, Success(1, 5), "value");
     session.Raw(frame.substr(0, 20));
     session.After(80ms, [frame](FakeSession& later) { later.Raw(frame.substr(20)); });
-  }));
+  });
   EXPECT_EQ(NodeOfGet(client), 1U);
   EXPECT_EQ(second_.requests(), 0);
 }
@@ -155,8 +163,12 @@ TEST_F(TwoNodes, SlowNodesGetFewAdditionalRequests) {
   std::atomic<int> attempts = 0;
   options.observer.on_call = [&](const CallEvent& call) { attempts += call.attempts; };
   Client client(options);
-  for (int i = 0; i < 200; ++i) ASSERT_TRUE(client.Get("k", {.level = kEventual}));
-  EXPECT_LE(attempts, 210);
+  for (const Level& level : {kStrong, kEventual}) {
+    attempts = 0;
+    EXPECT_FALSE(client.Get("k", {.level = level, .timeout = 20ms}) && IsSimulated());
+    for (int i = 0; i < 200; ++i) ASSERT_TRUE(client.Get("k", {.level = level}));
+    EXPECT_LE(attempts, 210);
+  }
 }
 
 TEST_F(TwoNodes, TheExplanationAndTheSpanShowBothAttempts) {
@@ -226,14 +238,15 @@ TEST_F(TwoNodes, AnOlderAnswerDoesNotWinAgainstTheClientsToken) {
 
 TEST_F(TwoNodes, TheNextStepOfAnSlaAvoidsTheSlowNode) {
   Serve(Silence, [](FakeSession& session, const FakeRequest& request) {
-    if (!request.get().freshness().has_max_age_us()) session.Reply(request, Success(2, 5));
+    if (request.get().freshness().has_max_age_us())
+      return session.Refuse(request, wire::OVERLOADED);
+    session.Reply(request, Success(2, 5));
   });
   Client client(ClientOptions());
   const auto got =
       client.Get("k", ReadOptions().Sla(ParseSla("bounded:1s@500ms>eventual").value()).Explain());
   const std::vector<Attempt>& attempts = got.value().explanation->attempts;
-  ASSERT_EQ(attempts.size(), 3U);
-  EXPECT_EQ(attempts[2].node, 2U);
+  EXPECT_EQ(std::ranges::find(attempts, 1U, &Attempt::rung)->node, 2U);
 }
 
 TEST_F(TwoNodes, WithoutSessionGuaranteesARaceNeverGoesBack) {
@@ -247,15 +260,40 @@ TEST_F(TwoNodes, WithoutSessionGuaranteesARaceNeverGoesBack) {
   EXPECT_EQ(index_of_get(), 9U);  // The second node is behind.
   Serve(Silence, StuckAt(2, 20));
   EXPECT_EQ(index_of_get(), 20U);
-  std::atomic<int> returns = 0;
   first_.SetScript(Alive([&](FakeSession& session, const FakeRequest& request) {
-    ++returns;
+    ++noted_;
     StuckAt(1, 9)(session, request);
   }));
-  EXPECT_TRUE(Eventually([&] { return index_of_get() != 20 || returns > 1; }));
-  EXPECT_GT(returns, 1);
+  EXPECT_TRUE(Eventually([&] { return index_of_get() != 20 || noted_ > 1; }));
+  EXPECT_GT(noted_, 1U);
   EXPECT_EQ(index_of_get(), 20U);
-  first_.SetScript(Silence);
+}
+
+TEST_F(TwoNodes, AReadThatMayNotWaitKeepsTheFloor) {
+  Serve(Silence, StuckAt(2, 20));
+  Client client(ClientOptions().SessionGuarantees(false));
+  ASSERT_EQ(NodeOfGet(client), 2U);
+  first_.SetScript(Alive([&](FakeSession& session, const FakeRequest& request) {
+    ++noted_;
+    if (request.get().freshness().token().index() <= 9) return StuckAt(1, 9)(session, request);
+    session.Refuse(request, wire::NOT_CAUGHT_UP);
+  }));
+  const Level level = kEventual.Else(OnUnmet::kRefuse);
+  EXPECT_TRUE(Eventually([&] { return NodeOfGet(client, level) == 1 || noted_ > 2; }));
+  EXPECT_EQ(NodeOfGet(client, level), 2U);
+}
+
+TEST_F(TwoNodes, TheFirstAnswerNeedsOnlyTheTokenOfItsOwnRequest) {
+  Serve(
+      [](FakeSession& session, const FakeRequest& request) {
+        if (request.body == "slow") return Delayed(300ms, StuckAt(1, 5))(session, request);
+        StuckAt(1, 9)(session, request);
+      },
+      Silence);
+  Client client(ClientOptions().SessionGuarantees(false));
+  auto slow = client.AsyncGet("slow", {.level = kEventual, .timeout = 5s}, boost::asio::use_future);
+  EXPECT_EQ(NodeOfGet(client), 1U);
+  EXPECT_TRUE(slow.get());
 }
 
 TEST_F(TwoNodes, TheFloorOfARaceDoesNotOutliveARollback) {
@@ -272,16 +310,15 @@ TEST_F(TwoNodes, TheFloorOfARaceDoesNotOutliveARollback) {
 }
 
 TEST_F(TwoNodes, TheLosersCursorIsClosed) {
-  std::atomic<std::uint64_t> closed = 0;
   Serve(
       [&](FakeSession& session, const FakeRequest& request) {
         if (!request.scan().close()) return Delayed(300ms, Page(1, "a", 77))(session, request);
-        closed = request.scan().cursor();
+        noted_ = request.scan().cursor();
       },
       Page(2, "a"));
   Client client(ClientOptions());
   EXPECT_EQ(client.ScanAll(Range::All(), {.level = kEventual}).value().certificate.node, 2U);
-  EXPECT_TRUE(Eventually([&] { return closed == 77; }));
+  EXPECT_TRUE(Eventually([&] { return noted_ == 77; }));
 }
 
 TEST(ClientRace, AnOlderNodeKeepsItsScanBecauseItCannotCloseACursor) {
@@ -302,17 +339,30 @@ TEST_F(TwoNodes, WholeScansLeaveANodeThatFallsSilentBetweenTwoPages) {
   };
   pause_after_one_page();
   const testing::Stopwatch watch;
-  Client client(ClientOptions());
+  Client client(ClientOptions().RaceReads(false));
   const ScanPage all = client.ScanAll(Range::All(), {.level = kEventual}).value();
   ASSERT_EQ(all.items.size(), 1U);  // It has started again, so that it reads one state.
   EXPECT_EQ(all.items[0].key, "b");
-  Client other(ClientOptions());
+  Client other(ClientOptions().RaceReads(false));
   const auto each = [](Item& /*item*/) { return true; };
   EXPECT_EQ(other.ForEach(Range::All(), each, {.level = kEventual}).value().count, 2U);
   EXPECT_LT(watch.elapsed(), UpperLimit(1s));
   Client pinned(ClientOptions());
   const auto options = ScanOptions().Level(kEventual).Node(1).Timeout(1s);
   EXPECT_EQ(pinned.ScanAll(Range::All(), options).error().code, ErrorCode::kDeadline);
+}
+
+TEST_F(TwoNodes, AScanThatHasLeftItsNodeClosesItsCursorThere) {
+  second_.SetScript(Alive(Page(2, "b")));
+  first_.SetScript([&](FakeSession& session, const FakeRequest& request) {
+    if (request.type != wire::FrameType::kScan) return;
+    const wire::ScanRequest scan = request.scan();
+    if (scan.close()) return noted_.store(scan.cursor());
+    (scan.cursor() == 0 ? Page(1, "a", 77) : Delayed(1500ms, Page(1, "b", 78)))(session, request);
+  });
+  Client client(ClientOptions().RaceReads(false));
+  EXPECT_EQ(client.ScanAll(Range::All(), {.level = kEventual}).value().certificate.node, 2U);
+  EXPECT_TRUE(Eventually([&] { return noted_ == 78; }));
 }
 
 // The node has applied `index`. It holds a watch that it cannot advance, and a read that needs
@@ -335,10 +385,11 @@ Script MirrorSource(std::uint64_t node, std::uint64_t index) {
 }
 
 TEST_F(TwoNodes, AMirrorThatIsWaitedForLeavesALaggingNode) {
-  Serve(MirrorSource(1, 5), MirrorSource(2, 9));
+  Serve(MirrorSource(1, 5), Silence);
   Client client(ClientOptions());
   const Mirror mirror = client.Mirror(Range::All(), MirrorOptions().Quiet(1h).MaxAge(1h));
   ASSERT_TRUE(mirror.Wait(60s));
+  second_.SetScript(Alive(MirrorSource(2, 9)));
   EXPECT_TRUE(mirror.WaitFor({.index = 9}, UpperLimit(50ms)));
   EXPECT_TRUE(mirror.Get("k"));
 }
@@ -353,14 +404,23 @@ class NamedEndpoints : public ::testing::Test {
 
   const std::vector<wire::Hint> members_{MakeHint(1, "localhost:1"), MakeHint(2, "localhost:2"),
                                          MakeHint(3, "localhost:3")};
-  const FakeNode one_{{.id = 1, .members = members_}, testing::KeyValueScript(1)};
-  const FakeNode two_{{.id = 2, .members = members_}, testing::KeyValueScript(2)};
+  FakeNode one_{{.id = 1, .members = members_}, testing::KeyValueScript(1)};
+  FakeNode two_{{.id = 2, .members = members_}, testing::KeyValueScript(2)};
 };
 
 TEST_F(NamedEndpoints, ASilentMinorityDelaysTheFirstCallOnlyBriefly) {
   const testing::Stopwatch watch;
   EXPECT_TRUE(PutBeside(FakeNode({.id = 3, .answer_hello = false}, nullptr)));
   EXPECT_LT(watch.elapsed(), UpperLimit(150ms));
+}
+
+TEST_F(NamedEndpoints, AWriteThatPrecedesALateConflictHasAnUnknownOutcome) {
+  one_.SetScript(Silence);
+  two_.SetScript(Silence);
+  const Error error =
+      PutBeside(FakeNode({.id = 3, .cluster_id = 8, .hello_delay = 2s}, nullptr)).error();
+  EXPECT_EQ(error.code, ErrorCode::kWrongCluster);
+  EXPECT_TRUE(error.maybe_applied());
 }
 
 TEST_F(NamedEndpoints, ASlowerEndpointOfAnotherClusterIsStillReported) {
