@@ -15,6 +15,8 @@ namespace {
 
 // A waiting read looks this often at least, because a new measurement may allow its race.
 constexpr std::chrono::milliseconds kMaxRaceCheckInterval{100};
+// If two nodes are slow, all are likely to be, so a third is asked this many times later.
+constexpr int kFurtherNodeFactor = 8;
 
 // Twice the time that a healthy `node` needs for a read that it must confirm with a quorum. A
 // lagging node reports a long confirmation, so the way through `other` limits that time. A race is
@@ -109,7 +111,8 @@ TimePoint ReadRacer::DueTime(const Call& call, const Node& other) const {
   const bool follows = node.outrun && since <= node.outrun_at && !other.lagging &&
                        call.route.race == nullptr && limiter_.last_slow_read() < since;
   const nanoseconds usual = UsualReadTime(node, other);
-  return since + (follows ? usual : limiter_.Delay(usual));
+  if (follows) return since + usual;
+  return since + limiter_.Delay(usual) * (HasRivals(call) ? kFurtherNodeFactor : 1);
 }
 
 ReadRacer::Plan ReadRacer::StartIfDue(Call& call, TimePoint now) {
@@ -133,9 +136,11 @@ ReadRacer::Plan ReadRacer::StartIfDue(Call& call, TimePoint now) {
 
 Node* ReadRacer::OnLateAnswer(Call& call, TimePoint now) {
   const Node& node = *call.route.last_node;
-  if (!IsCount(call))
-    limiter_.OnReadEnded(now - call.attempt.sent_at, UsualReadTime(node, node), now);
+  const nanoseconds took = now - call.attempt.sent_at;
+  const nanoseconds usual = UsualReadTime(node, node);
+  if (!IsCount(call)) limiter_.OnReadEnded(took, usual, now);
   if (call.route.race == nullptr) return nullptr;
+  if (!IsCount(call)) limiter_.OnRaceWasSlow(took, usual);
   AbandonRivals(call, ErrorCode::kCancelled, "another node answered first");
   Node* const first = call.route.race->first;
   if (IsSameMember(*first, node)) return nullptr;

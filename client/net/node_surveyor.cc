@@ -53,19 +53,24 @@ bool NodeSurveyor::MayProbe(const Node& node, TimePoint now) const {
          now - node.probed_at >= std::min(node.probe_interval, limit);
 }
 
+void NodeSurveyor::Probe(TimePoint now) {
+  if (!selector_.CouldImprove(now)) return;
+  for (const auto& node : nodes_.nodes()) {
+    if (!MayProbe(*node, now)) continue;
+    node->probed_at = now;
+    node->probe_interval = std::min(2 * node->probe_interval, kMaxProbeInterval);
+    pool_.Dial(*node, Connection::Purpose::kProbe);
+  }
+}
+
 void NodeSurveyor::Survey(TimePoint now) {
   next_survey_ = now + kSurveyInterval;
   if (nodes_.nodes().size() <= 1) return;
-  const bool probing = selector_.CouldImprove(now);
+  Probe(now);
   for (const auto& node : nodes_.nodes()) {
-    if (node->ready()) {
-      node->connection->Ping(now);
-      node->probe_interval = kSurveyInterval;
-    } else if (probing && MayProbe(*node, now)) {
-      node->probed_at = now;
-      node->probe_interval = std::min(2 * node->probe_interval, kMaxProbeInterval);
-      pool_.Dial(*node, Connection::Purpose::kProbe);
-    }
+    if (!node->ready()) continue;
+    node->connection->Ping(now);
+    node->probe_interval = kSurveyInterval;
   }
 }
 

@@ -22,6 +22,9 @@ class NodeSurveyor {
     if (now >= next_cleanup_) CloseIdleConnections(now);
     if (now >= next_survey_ && (call.is_read() || call.is_watch()) && !call.pinned()) Survey(now);
   }
+  // Probes the nodes that are due, if that could change a choice. A slow read cannot wait for the
+  // next survey, because only another node's measurement tells a lag from a distance.
+  void Probe(TimePoint now);
 
  private:
   void CloseIdleConnections(TimePoint now);

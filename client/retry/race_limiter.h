@@ -30,6 +30,11 @@ class RaceLimiter {
     if (timely_reads_ == kStreak) doublings_ = std::max(doublings_ - 1, 0);
   }
 
+  // No node has answered a race promptly, so reads that take as long need not try again.
+  void OnRaceWasSlow(std::chrono::nanoseconds took, std::chrono::nanoseconds usual) {
+    while (doublings_ < kMaxDoublings && Delay(usual) <= took) ++doublings_;
+  }
+
   // `took` is the time of the attempt that ended the read, and not the read's whole time.
   void OnReadEnded(std::chrono::nanoseconds took, std::chrono::nanoseconds usual, Time now) {
     const bool slow = took >= usual;

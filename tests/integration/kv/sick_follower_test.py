@@ -1,6 +1,5 @@
 """The command line and /v1/ beside a follower that is paused or gets the log late. It runs on virtual time."""
 
-import json
 import time
 import unittest
 import urllib.request
@@ -28,12 +27,10 @@ class SickFollower(unittest.TestCase):
     def call(self, node, path, body=None):
         """Returns the node that answered, and its index."""
         request = urllib.request.Request(
-            f"http://{node.http_address[0]}:{node.http_address[1]}/v1/{path}", body, method="PUT" if body else "GET"
+            f"http://{node.host}:{node.http_port}/v1/{path}", body, method="PUT" if body else "GET"
         )
-        request.add_header("Accept", "application/json")
         with urllib.request.urlopen(request, timeout=10) as reply:
-            last = json.loads(reply.read().splitlines()[-1])
-        return last["node"], last["applied_index"]
+            return int(reply.headers["Quorate-Node"]), int(reply.headers["Quorate-Applied-Index"])
 
     def set_lag(self, condition):
         self.cluster.network.set({(self.leader.id, self.sick.id): condition})
@@ -65,7 +62,7 @@ class SickFollower(unittest.TestCase):
         time.sleep(1)
         self.cluster.endpoints = lambda: self.sick.endpoint
         code, out, err = self.cluster.quorate("get", "k", "--read", "bounded:100ms", "--explain")
-        self.assertEqual((code, out), (0, b"v\n"), err)
+        self.assertEqual((code, out), (0, b"v"), err)
         self.assertRegex(err.decode(), rf"(?s)node {self.sick.id} .*no answer after .*answered first.*served")
 
     def test_endpoints_by_name_do_not_wait_for_a_paused_follower(self):

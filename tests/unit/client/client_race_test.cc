@@ -116,7 +116,11 @@ TEST_F(TwoNodes, LaterReadsAvoidTheLoserAndReturnOnceItHasRecovered) {
   for (int i = 0; i < 20; ++i) EXPECT_EQ(NodeOfGet(client), 2U);
   EXPECT_LT(noted_, IsSimulated() ? 2U : 10U);
   first_.SetScript(Alive(Answer(Success(1, 5))));
-  EXPECT_TRUE(Eventually([&] { return NodeOfGet(client) == 1; }));
+  int in_a_row = 0;
+  EXPECT_TRUE(Eventually([&] {
+    in_a_row = NodeOfGet(client) == 1 ? in_a_row + 1 : 0;
+    return in_a_row == 10;
+  }));
 }
 
 TEST_F(TwoNodes, AllReadsThatWaitAtTheLoserFollow) {

@@ -56,6 +56,13 @@ TEST(RaceLimiter, AWinIsFreeOnlyIfTheOtherAnswersComeWellWithinTheDelay) {
   EXPECT_EQ(limiter.Delay(10ms), 40ms);
 }
 
+TEST(RaceLimiter, OneSlowRaceRaisesTheDelayAboveItsTime) {
+  RaceLimiter limiter;
+  limiter.OnRaceStarted(kStart);
+  limiter.OnRaceWasSlow(300ms, 10ms);
+  EXPECT_EQ(limiter.Delay(10ms), 320ms);
+}
+
 TEST(RaceLimiter, AFewSecondsOfPromptReadsEndTheMemoryOfAnOutage) {
   RaceLimiter limiter;
   for (int i = 0; i < 100; ++i) limiter.OnRaceStarted(kStart);
