@@ -32,6 +32,8 @@ case " $* " in *" -O"[123sg]" "*) set -- -D_FORTIFY_SOURCE=3 "$@" ;; esac
 exec g++-13 -fcf-protection -fstack-clash-protection -fstack-protector-strong -Wformat -Wformat-security \\
   -Wl,-z,relro,-z,now,--as-needed "$@"
 """
+# As in Ubuntu, GCC 13 must link the newer libstdc++ that the system's libraries need. Debian gives it a copy of its own.
+UBUNTU_SETUP = "ln -sf /usr/lib/*/libstdc++.so.6 /usr/lib/gcc/*/13/libstdc++.so"
 # The root directory must be a mount point, or a simulation cannot create its namespaces. No mount outlives the command.
 MOUNT_AND_RUN = """set -e
 root=$1 cache=$2; shift 2
@@ -50,13 +52,14 @@ class Distribution:
     packages: tuple[str, ...] = ()  # ./run installs all others
     compiler: str = ""  # a script that replaces c++
     user: str = "root"
+    setup: str = "true"  # a command for root
     runs_tests: bool = True
 
 
 DISTRIBUTIONS = {
     "sid": Distribution("sid"),
     "clang": Distribution("sid", ("clang",), '#!/bin/sh\nexec clang++ "$@"\n', runs_tests=False),
-    "ubuntu": Distribution("trixie", ("g++-13", "binutils-gold", "sudo"), UBUNTU_COMPILER, user="user"),
+    "ubuntu": Distribution("trixie", ("g++-13", "binutils-gold", "sudo"), UBUNTU_COMPILER, "user", UBUNTU_SETUP),
 }
 
 
@@ -75,6 +78,7 @@ class Machine:
         self.cache.mkdir(parents=True, exist_ok=True)
         system = System(self.root, suite=self.distribution.suite)
         system.apt("install", *self.distribution.packages)  # from the lists that debootstrap has just read
+        system.run("sh", "-c", self.distribution.setup)
         if self.distribution.compiler:
             compiler.write_text(self.distribution.compiler)
             compiler.chmod(0o755)
