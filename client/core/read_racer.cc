@@ -67,17 +67,21 @@ bool IsAwaiting(const Call& call, const Node& node) {
          (HasRivals(call) && std::ranges::any_of(call.route.race->rivals, is_there));
 }
 
+// A call that waits for its first handshake moves only to an open connection, because further
+// handshakes would prolong a storm of them. A second node may be behind the same slow link as the
+// first.
+bool IsWorthReaching(const Call& call, const Node& node) {
+  return !call.connecting() || node.ready() || (HasRivals(call) && node.connection == nullptr);
+}
+
 }  // namespace
 
-// A call that waits for a handshake moves only to an open connection, because further handshakes
-// would prolong a storm of them.
 std::uint64_t ReadRacer::UnsuitableNodes(const Call& call) const {
   std::uint64_t unsuitable = call.route.corrupt;
   for (const auto& node : nodes_.nodes()) {
     const bool too_old = node->round_trip.known() && call.needs_feature() &&
                          node->feature_version < call.feature_version;
-    const bool unavailable =
-        node->denied() || node->founding || (call.connecting() && !node->ready());
+    const bool unavailable = node->denied() || node->founding || !IsWorthReaching(call, *node);
     if (too_old || unavailable || IsAwaiting(call, *node)) unsuitable |= node->bit();
   }
   return unsuitable;
@@ -112,7 +116,8 @@ TimePoint ReadRacer::DueTime(const Call& call, const Node& other) const {
                        call.route.race == nullptr && limiter_.last_slow_read() < since;
   const nanoseconds usual = UsualReadTime(node, other);
   if (follows) return since + usual;
-  return since + limiter_.Delay(usual) * (HasRivals(call) ? kFurtherNodeFactor : 1);
+  return since +
+         limiter_.Delay(usual) * (HasRivals(call) && call.in_flight() ? kFurtherNodeFactor : 1);
 }
 
 ReadRacer::Plan ReadRacer::StartIfDue(Call& call, TimePoint now) {

@@ -97,7 +97,7 @@ class Machine:
             "PATH": "/usr/local/bin:/usr/bin:/bin" + (":/usr/sbin:/sbin" if user == "root" else ""),
             "LANG": "C.UTF-8",
             "CCACHE_DIR": "/var/cache/compiler",
-            "CCACHE_COMPILERCHECK": "%compiler% -v",  # A script's own file does not identify its compiler.
+            "CCACHE_COMPILERCHECK": "%compiler% --version",  # A script's own file does not identify its compiler.
         }
         print(f"+ {script}", flush=True)
         command = [

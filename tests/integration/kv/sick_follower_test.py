@@ -16,10 +16,12 @@ class SickFollower(unittest.TestCase):
     def setUp(self):
         self.cluster = Cluster(3, network="virtual").__enter__()
         self.addCleanup(self.cluster.__exit__, None, None, None)
+        self.addCleanup(self.cluster.network.heal)  # The links outlive the cluster.
         self.cluster.wait_ready()
         self.leader = self.cluster.leader()
         self.sick, self.other = (node for node in self.cluster if node is not self.leader)
         self.put()
+        time.sleep(0.1)  # until the followers have it
 
     def put(self):
         self.call(self.leader, "keys/k", b"v")
