@@ -18,16 +18,26 @@ struct Trusted {
   std::vector<X509_CRL*> lists;
 };
 
-Trusted ContentsOf(X509_STORE* store) {
+Trusted ContentsOf(const STACK_OF(X509_OBJECT) * objects) {
   Trusted trusted;
-  X509_STORE_lock(store);  // lookups on other threads sort the objects
-  const STACK_OF(X509_OBJECT)* const objects = X509_STORE_get0_objects(store);
   for (int i = 0; i < sk_X509_OBJECT_num(objects); ++i) {
     const X509_OBJECT* const object = sk_X509_OBJECT_value(objects, i);
     if (X509* const one = X509_OBJECT_get0_X509(object)) trusted.authorities.push_back(one);
     if (X509_CRL* const one = X509_OBJECT_get0_X509_CRL(object)) trusted.lists.push_back(one);
   }
+  return trusted;
+}
+
+Trusted ContentsOf(X509_STORE* store) {
+#if OPENSSL_VERSION_PREREQ(3, 3)
+  STACK_OF(X509_OBJECT)* const objects = X509_STORE_get1_objects(store);
+  Trusted trusted = ContentsOf(objects);
+  sk_X509_OBJECT_pop_free(objects, X509_OBJECT_free);
+#else
+  X509_STORE_lock(store);  // lookups on other threads sort the objects
+  Trusted trusted = ContentsOf(X509_STORE_get0_objects(store));
   X509_STORE_unlock(store);
+#endif
   return trusted;
 }
 

@@ -3,6 +3,8 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
+#include <ctime>
+
 namespace quorate::tls {
 namespace {
 
@@ -14,8 +16,10 @@ bool AllowsClients(X509* certificate) {
 }
 
 bool IsValidNow(const X509* certificate) {
-  return X509_cmp_current_time(X509_get0_notBefore(certificate)) < 0 &&
-         X509_cmp_current_time(X509_get0_notAfter(certificate)) > 0;
+  const std::time_t now = std::time(nullptr);
+  const int start = ASN1_TIME_cmp_time_t(X509_get0_notBefore(certificate), now);  // -2: malformed
+  return (start == -1 || start == 0) &&
+         ASN1_TIME_cmp_time_t(X509_get0_notAfter(certificate), now) > 0;
 }
 
 // OpenSSL goes on to check the leaf alone, so all checks that involve the CA are here. A CA with

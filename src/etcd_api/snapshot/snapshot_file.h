@@ -17,7 +17,7 @@ class SnapshotFile {
   using Sink = std::function<storage::Status(std::string_view bytes, std::uint64_t remaining)>;
   using Check = std::function<storage::Status()>;
 
-  explicit SnapshotFile(Scratch& scratch) : rows_(scratch, kRunBytes) {}
+  explicit SnapshotFile(storage::Scratch& scratch) : rows_(scratch, kRunBytes) {}
 
   // `bucket` is one of src/etcd_format/schema.h. The keys of a bucket must be unique.
   storage::Status Put(std::string_view bucket, std::string_view key, std::string_view value);

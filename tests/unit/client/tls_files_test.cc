@@ -64,8 +64,11 @@ Issued Issue(const std::string& name, const Issued* issuer, const char* ends = k
   X509_gmtime_adj(X509_getm_notBefore(certificate), -3600);
   ASN1_TIME_set_string_X509(X509_getm_notAfter(certificate), ends);
   X509_set_pubkey(certificate, key.get());
-  X509_NAME_add_entry_by_txt(X509_get_subject_name(certificate), "CN", MBSTRING_UTF8,
+  X509_NAME* const subject = X509_NAME_new();
+  X509_NAME_add_entry_by_txt(subject, "CN", MBSTRING_UTF8,
                              reinterpret_cast<const unsigned char*>(name.c_str()), -1, -1, 0);
+  X509_set_subject_name(certificate, subject);
+  X509_NAME_free(subject);
   X509_set_issuer_name(certificate, X509_get_subject_name(signer.certificate.get()));
   X509V3_CTX context;
   X509V3_set_ctx(&context, signer.certificate.get(), certificate, nullptr, nullptr, 0);

@@ -12,9 +12,12 @@ using namespace std::string_literals;
 
 std::string UserNamedBy(std::initializer_list<std::string> names, int type = V_ASN1_UTF8STRING) {
   const std::unique_ptr<X509, decltype(&X509_free)> certificate(X509_new(), &X509_free);
+  // The entries are added in place, because X509_set_subject_name() rejects a malformed one.
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast)
+  auto* const subject = const_cast<X509_NAME*>(X509_get_subject_name(certificate.get()));
   for (const std::string& name : names) {
-    EXPECT_EQ(X509_NAME_add_entry_by_NID(X509_get_subject_name(certificate.get()), NID_commonName,
-                                         type, reinterpret_cast<const unsigned char*>(name.data()),
+    EXPECT_EQ(X509_NAME_add_entry_by_NID(subject, NID_commonName, type,
+                                         reinterpret_cast<const unsigned char*>(name.data()),
                                          static_cast<int>(name.size()), -1, 0),
               1);
   }
