@@ -42,8 +42,9 @@ bool IsCount(const Call& call) {
 bool HasExcuse(const Call& call) {
   const Node& node = *call.route.last_node;
   // A call whose node is ready waits for other endpoints, as it would at any node.
-  if (!call.in_flight())
+  if (!call.in_flight()) {
     return node.connection == nullptr || node.ready() || node.connection->signing_in();
+  }
   const Connection& connection = call.connection();
   if (connection.silent()) return false;
   const bool costly = IsCount(call) || (call.opens_cursor() && !connection.closes_cursors());
