@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <array>
 #include <string_view>
+#include <utility>
 
 namespace quorate {
 namespace {
@@ -52,6 +53,19 @@ void RejectEmptyList(const CLI::Option& flag, const std::string& value, Resolved
   }
 }
 
+// From 2.6 on, CLI11 reports a missing argument before it looks at any value, unless told
+// otherwise.
+void CheckValuesFirst([[maybe_unused]] CLI::App& app) {
+#if CLI11_VERSION_MAJOR * 100 + CLI11_VERSION_MINOR >= 206
+  for (CLI::Option* option : app.get_options()) {
+    if (option->get_callback_priority() == CLI::CallbackPriority::Normal) {
+      option->callback_priority(CLI::CallbackPriority::PreRequirementsCheck);
+    }
+  }
+  for (CLI::App* command : app.get_subcommands({})) CheckValuesFirst(*command);
+#endif
+}
+
 }  // namespace
 
 ResolvedWords ResolveEmptyValues(const CLI::App& app, const std::vector<std::string>& words) {
@@ -80,12 +94,17 @@ ResolvedWords ResolveEmptyValues(const CLI::App& app, const std::vector<std::str
   return resolved;
 }
 
+void ParseWords(CLI::App& app, std::vector<std::string> words) {
+  CheckValuesFirst(app);
+  std::ranges::reverse(words);  // CLI11 expects reverse order.
+  app.parse(words);
+}
+
 void ParseArguments(CLI::App& app, int argc, const char* const* argv) {
   if (app.get_name().empty()) app.name(argv[0]);
   ResolvedWords resolved = ResolveEmptyValues(app, {argv + 1, argv + argc});
   if (!resolved.error.empty()) throw CLI::ValidationError(resolved.error);
-  std::ranges::reverse(resolved.words);  // CLI11 expects reverse order.
-  app.parse(resolved.words);
+  ParseWords(app, std::move(resolved.words));
 }
 
 }  // namespace quorate

@@ -17,6 +17,9 @@ struct ResolvedWords {
 };
 ResolvedWords ResolveEmptyValues(const CLI::App& app, const std::vector<std::string>& words);
 
+// Parses resolved words. An invalid value is reported before a missing argument.
+void ParseWords(CLI::App& app, std::vector<std::string> words);
+
 // Replaces CLI::App::parse() in programs that do not use Program. Throws CLI::ParseError.
 void ParseArguments(CLI::App& app, int argc, const char* const* argv);
 

@@ -100,9 +100,7 @@ Parsed<Program::NextStep> Program::Parse(int argc, const char* const* argv) {
   const UsageErrors usage(*app_, words, info_.advise);
   const ResolvedWords resolved = ResolveEmptyValues(*app_, PrepareArguments(*app_, words));
   try {
-    std::vector<std::string> reversed = resolved.words;
-    std::reverse(reversed.begin(), reversed.end());  // CLI11 expects reverse order.
-    app_->parse(reversed);
+    ParseWords(*app_, resolved.words);
   } catch (const CLI::Success& request) {
     error_ = usage.DescribeMistakenHelp();
     if (error_.empty()) {
