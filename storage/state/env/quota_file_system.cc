@@ -12,14 +12,18 @@ using rocksdb::IODebugContext;
 using rocksdb::IOOptions;
 using rocksdb::IOStatus;
 
+thread_local std::uint64_t no_space_errors = 0;
+
 // RocksDB keeps no errno, only its text at the end of the message.
 IOStatus AsFullDisk(IOStatus status) {
   if (status.ok() || status.getState() == nullptr) return status;
   static const std::string over_quota = std::generic_category().message(EDQUOT);
-  if (!std::string_view(status.getState()).ends_with(over_quota)) return status;
-  IOStatus full = IOStatus::NoSpace(status.getState());
-  full.SetRetryable(true);
-  return full;
+  if (std::string_view(status.getState()).ends_with(over_quota)) {
+    status = IOStatus::NoSpace(status.getState());
+    status.SetRetryable(true);
+  }
+  if (status.IsNoSpace()) ++no_space_errors;
+  return status;
 }
 
 class QuotaFile final : public rocksdb::FSWritableFileOwnerWrapper {
@@ -88,6 +92,10 @@ class QuotaFileSystem final : public rocksdb::FileSystemWrapper {
 std::shared_ptr<rocksdb::FileSystem> WithQuotaAsNoSpace(
     const std::shared_ptr<rocksdb::FileSystem>& files) {
   return std::make_shared<QuotaFileSystem>(files);
+}
+
+std::uint64_t NoSpaceErrorsOnThisThread() {
+  return no_space_errors;
 }
 
 }  // namespace quorate::storage

@@ -3,6 +3,7 @@
 
 #include <rocksdb/file_system.h>
 
+#include <cstdint>
 #include <memory>
 
 namespace quorate::storage {
@@ -11,5 +12,8 @@ namespace quorate::storage {
 // but treats a quota error like any other I/O error, which only a restart clears.
 std::shared_ptr<rocksdb::FileSystem> WithQuotaAsNoSpace(
     const std::shared_ptr<rocksdb::FileSystem>& files);
+
+// Counts the failures for lack of space, including those whose cause RocksDB does not pass on.
+std::uint64_t NoSpaceErrorsOnThisThread();
 
 }  // namespace quorate::storage
