@@ -13,7 +13,8 @@ using namespace std::string_literals;
 std::string UserNamedBy(std::initializer_list<std::string> names, int type = V_ASN1_UTF8STRING) {
   const std::unique_ptr<X509, decltype(&X509_free)> certificate(X509_new(), &X509_free);
   // The entries are added in place, because X509_set_subject_name() rejects a malformed one.
-  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast)
+  // OpenSSL 4 returns the name as const.
+  // NOLINTNEXTLINE(cppcoreguidelines-pro-type-const-cast,readability-redundant-casting)
   auto* const subject = const_cast<X509_NAME*>(X509_get_subject_name(certificate.get()));
   for (const std::string& name : names) {
     EXPECT_EQ(X509_NAME_add_entry_by_NID(subject, NID_commonName, type,
