@@ -24,11 +24,14 @@ class Progress(ProjectTest):
         (self.source / "a/large.cc").write_text("// a line\n" * 600_000)
 
     def describe(self, elapsed, log="", earlier_log=""):
-        (self.build / ".ninja_log").write_text(f"# ninja log v5\n{earlier_log}{log}")
+        """The log is written after the dry run, because Ninja deletes a log whose format version is not its own."""
+        (self.build / ".ninja_log").unlink(missing_ok=True)
         script = """source tools/scripts/build_progress.sh
-            directory=$1 jobs=1 plan=$(planned_steps "$1") earlier_log=$2 describe_build "$3" '[1/4] Linking'"""
+            plan=$(planned_steps "$1")
+            printf '# ninja log v5\\n%s%s' "$2" "$4" >"$1/.ninja_log"
+            directory=$1 jobs=1 earlier_log=$2 describe_build "$3" '[1/4] Linking'"""
         return subprocess.check_output(
-            ["bash", "-euc", script, "", self.build, earlier_log, str(elapsed)], cwd=ROOT, text=True
+            ["bash", "-euc", script, "", self.build, earlier_log, str(elapsed), log], cwd=ROOT, text=True
         )
 
     def test_the_estimate_follows_the_sizes_and_the_speed_of_the_machine(self):

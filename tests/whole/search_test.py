@@ -194,7 +194,7 @@ class Search(SimulationTest):
             with mock.patch("platform.machine", return_value="aarch64"):
                 code, said = self.in_process(words)
             self.assertEqual(code, UNAVAILABLE)
-            self.assertIn("test-all", said)
+            self.assertIn("test-all" if words.startswith("search") else "needs Linux on x86-64", said)
 
     def test_wrong_options(self):
         for words in ("", "--for 1h -w neighbours", "--for 1h -n nonsense", "--for 1h -w bank --value-bytes 100"):
