@@ -40,7 +40,7 @@ def _service_cell(level: str, tally: Tally) -> str:
     return (
         f'<td data-level="{level}" class="{"few" if tally.operations < FEW_OPERATIONS else ""}"><b>{percent:g}%</b> '
         f"<small>of {tally.operations:,}</small>{bar(percent / 100)}"
-        f"<small>p99 {duration(tally.p99_us)}</small> {stale}"
+        f"<small>p99 {duration(tally.p99_us)}</small><br>{stale}"
     )
 
 
