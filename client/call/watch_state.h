@@ -65,6 +65,9 @@ class WatchState {
   void PrepareRequest(bool probe, Time now);
   // `took` is the time since the request was sent.
   Next OnReply(WatchReply reply, std::chrono::nanoseconds took, Time now);
+  // The watch leaves a node whose reply is late. That is remembered until a node replies.
+  void OnNodeOverdue() { had_overdue_node_ = true; }
+  bool had_overdue_node() const { return had_overdue_node_; }
   void OnCompacted(const Error& error, Time now);
 
   // The end of a round without a fresh reply.
@@ -103,6 +106,7 @@ class WatchState {
   std::chrono::milliseconds hold_{0};
   Time quiet_until_{};
   Time replied_at_{};  // before the first reply, the start of the call
+  bool had_overdue_node_ = false;
 
   // Of this round.
   std::optional<ChangePage> page_;  // the one that reaches furthest

@@ -39,6 +39,14 @@ bool MayReturnTo(const Node& node, milliseconds max_age, TimePoint now) {
   return node.watch_age <= max_age || now >= node.watched_at + kStaleNodePause;
 }
 
+// If a second live node is overdue too, the page may be slow to read from disk. A watch that left
+// each node in turn would then never receive it.
+bool IsPageSlowEverywhere(const Call& call) {
+  const Connection& connection = call.connection();
+  return call.watch().had_overdue_node() && !call.watch().has_page() &&
+         connection.answers_pings() && !connection.silent();
+}
+
 // The text has no current figures, so that it changes only when the cause does.
 std::string DescribeStaleWatch(const Call& call, const WatchState& watch) {
   const std::string bound = std::to_string(watch.max_age().count()) + " ms";
@@ -138,6 +146,10 @@ void WatchRouter::OnOverdue(Call& call, TimePoint now) {
   const TimePoint silent_at = std::max(std::min(last_sign + watch.grace(), due + kBusyNodeGrace),
                                        call.connection().last_transfer() + watch.grace());
   if (now < silent_at) return scheduler_.WakeAt(call, silent_at);
+  if (now < due + kBusyNodeGrace && IsPageSlowEverywhere(call)) {
+    return scheduler_.WakeAt(call, now + watch.grace());
+  }
+  call.watch().OnNodeOverdue();
   Node& node = *call.route.last_node;
   node.watch_age = std::chrono::microseconds::max();
   node.watched_at = now;

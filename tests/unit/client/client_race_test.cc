@@ -398,6 +398,15 @@ TEST_F(TwoNodes, AMirrorThatIsWaitedForLeavesALaggingNode) {
   EXPECT_TRUE(mirror.Get("k"));
 }
 
+TEST_F(TwoNodes, AWatchWaitsForAPageThatIsSlowAtEveryNode) {
+  Serve(Delayed(1500ms, MirrorSource(1, 9)), Delayed(1500ms, MirrorSource(2, 9)));
+  Client client(ClientOptions());
+  const ChangePage page =
+      client.NextChanges(Range::All(), WatchOptions().From({.index = 5}).MaxAge(200ms)).value();
+  EXPECT_EQ(page.changes.size(), 1U);
+  EXPECT_EQ(page.next.index, 9U);
+}
+
 // The endpoints are spelled differently from the advertised addresses.
 class NamedEndpoints : public ::testing::Test {
  protected:
