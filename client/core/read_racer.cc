@@ -13,8 +13,8 @@ using std::chrono::nanoseconds;
 
 namespace {
 
-// A waiting read looks this often at least, because a new measurement may allow its race.
-constexpr std::chrono::milliseconds kMaxRaceCheckInterval{100};
+// A waiting read looks this often, because a new measurement may allow its race.
+constexpr std::chrono::milliseconds kRaceCheckInterval{100};
 // If two nodes are slow, all are likely to be, so a third is asked this many times later.
 constexpr int kFurtherNodeFactor = 8;
 
@@ -29,6 +29,13 @@ nanoseconds UsualReadTime(const Node& node, const Node& other) {
   const nanoseconds longer =
       std::max(node.round_trip.value() + confirmation, other.round_trip.value());
   return std::max<nanoseconds>(kMinRaceDelay, 2 * longer);
+}
+
+// The interval grows again after a second, so that reads with long timeouts cost little in an
+// outage.
+nanoseconds CheckInterval(nanoseconds waited) {
+  const nanoseconds longest = std::max<nanoseconds>(kRaceCheckInterval, waited / 10);
+  return std::clamp<nanoseconds>(waited / 2, kMinRaceDelay / 2, longest);
 }
 
 // A count can take long at a healthy node.
@@ -122,9 +129,7 @@ TimePoint ReadRacer::DueTime(const Call& call, const Node& other) const {
 }
 
 ReadRacer::Plan ReadRacer::StartIfDue(Call& call, TimePoint now) {
-  const nanoseconds waited = now - WaitingSince(call);
-  const TimePoint later =
-      now + std::clamp<nanoseconds>(waited / 2, kMinRaceDelay / 2, kMaxRaceCheckInterval);
+  const TimePoint later = now + CheckInterval(now - WaitingSince(call));
   Node* const other = ChooseRival(call, now);
   if (other == nullptr) return {.next_check = later};
   if (const TimePoint due = DueTime(call, *other); due > now) {
