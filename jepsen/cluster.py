@@ -276,12 +276,15 @@ class Node:
         except subprocess.TimeoutExpired:
             raise ClusterError(f"node {self.id} did not stop within {timeout} s of SIGTERM\n{self.log_tail()}") from None
 
+    def connection(self, timeout, etcd=False):
+        """An http.client connection to the HTTP port or the etcd port."""
+        host, port = self.host.strip("[]"), self.etcd_port if etcd else self.http_port
+        return (http.client.HTTPSConnection(host, port, timeout=timeout, context=self.tls) if self.tls
+                else http.client.HTTPConnection(host, port, timeout=timeout))
+
     def poller(self, timeout=1, etcd=False):
         """A context manager with `http` and `status`, for repeated requests of one thread to the HTTP port or the etcd port."""
-        port = self.etcd_port if etcd else self.http_port
-        return Poller(lambda timeout: (
-            http.client.HTTPSConnection(self.host.strip("[]"), port, timeout=timeout, context=self.tls) if self.tls
-            else http.client.HTTPConnection(self.host.strip("[]"), port, timeout=timeout)), timeout)
+        return Poller(lambda timeout: self.connection(timeout, etcd), timeout)
 
     def http(self, path, timeout=2, method="GET"):
         """(status code, body text); (0, reason) if there is no answer."""

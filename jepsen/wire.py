@@ -160,8 +160,8 @@ def hello_frame(cluster_id=0, protocol=VERSION):
 
 # Commands.
 
-def put_command(key, value, attach=False, return_previous=False):
-    return encode((1, _put(key, value, attach, return_previous)))
+def put_command(key, value, attach=False, return_previous=False, ttl_us=None):
+    return encode((1, _put(key, value, attach, return_previous) + encode((5, ttl_us))))
 
 
 def _put(key, value, attach=False, return_previous=False):

@@ -16,7 +16,7 @@
     timed_search/    search --for; shape.py: the options of a cluster that it varies
     crashes.py       records the restarts after a crash
     differences.py   names the fields in which a reply differs from a model
-    convergence.py   finds members that never catch up in a simulation
+    proof/           the proof of service after the last fault
     terms.py         finds terms with two leaders in a simulation
     verification.py  `quorate verify` at the end of a test
     database.py      other databases: nodes by a script, and a program that speaks JSON lines; database_driver.py: their clients

@@ -111,6 +111,11 @@ class Plan:
         return self.kind.scenario and self.kind.scenario(self.seed, self.above_ceiling)
 
     @property
+    def history_prefix(self):
+        """The prefix of the keys that have history throughout the test, or None."""
+        return self.scenario.history_prefix if self.scenario else self.kind.history_prefix or None
+
+    @property
     def reads_locally(self):
         return self.kind.reads_locally or "strong-local" in self.read
 

@@ -23,6 +23,7 @@ from harness.database_driver import DatabaseDriver
 from harness.driver import Driver
 from harness.etcd.driver import EtcdDriver
 from harness.health import prober
+from harness.proof import rejections, run as proofs
 from harness.recording import Recording, Sampler, Stalls
 from harness.remote import RemoteCluster, RemoteSampler
 from harness.simulation import run as simulation, tuning
@@ -204,8 +205,9 @@ def _carry_out(plan, directory, recording, named, tell):
         if plan.endpoints:  # one is enough to find all
             plan.nodes = len(cluster.members)
             tell(f"all keys are under {cluster.prefix}, and are deleted at the end")
-        with plan.kind.load().Run(plan, cluster, recording) if plan.kind.run else contextlib.nullcontext() as features:
-            rows, watched = _watch(plan, cluster, events, recording, tell, features)
+        with (plan.kind.load().Run(plan, cluster, recording) if plan.kind.run else contextlib.nullcontext() as features,
+              proofs.Proof(plan, cluster) if proofs.applies(plan) else contextlib.nullcontext() as proof):
+            rows, watched = _watch(plan, cluster, events, recording, tell, features, proof)
         if any(row["name"] == "verify" for row in rows):  # The members have already diverged.
             return rows, notes + watched
         verified, skipped = _verify(plan, cluster, all(row["valid"] is True for row in rows if row["name"] == "faults"))
@@ -223,7 +225,7 @@ def _verify(plan, cluster, healed):
         return verification.conclude(plan, cluster)
 
 
-def _watch(plan, cluster, events, recording, tell, features):
+def _watch(plan, cluster, events, recording, tell, features, proof):
     progress = Progress(plan.seconds)
     header = {**plan.members, "backend": plan.network, "started_unix_us": time.time_ns() // 1000, "args": plan.arguments(),
               "faults": plan.nemeses, "read": plan.read, "control": plan.control, "recovery_us": int(plan.recovery * 1e6),
@@ -271,12 +273,29 @@ def _watch(plan, cluster, events, recording, tell, features):
         more.append(health.conclude([(stall["at"], stall["until"]) for stall in stalls.faults(recording.origin_us)]))
     if plan.etcd:
         more += driver.rows()
+    if plan.kind.restarts_nodes:
+        more += _prove(plan, proof, recording, runner, health, tell)
     if features and not plan.interrupted:
         more += features.conclude()
     if not plan.interrupted and code == 0:
         recording.emit({"end": recording.now_us()})
+    if not plan.kind.restarts_nodes:
+        more += _prove(plan, proof, recording, runner, health, tell)
     notes = ["interrupted: the test did not finish"] if plan.interrupted else []
     return _findings(plan, cluster, runner, driver, code, recording) + more, notes + runner.passed
+
+
+def _prove(plan, proof, recording, runner, health, tell):
+    """Ctrl-C ends the proof of service, and the history is judged all the same."""
+    if not proof or not proof.is_possible or plan.interrupted:
+        return []
+    tell("checking that the cluster still serves ...")
+    rejected = rejections.unexplained(health.samples if health else [], runner.faults, plan.recovery)
+    try:
+        return [proof.conclude(recording.now_us(), not runner.errors, rejected)]
+    except KeyboardInterrupt:
+        plan.interrupted = True
+        return []
 
 
 def _driver(plan, cluster, recording, header, tell):

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from failure_text import differing_replicas
-from harness import convergence, outcome
+from harness import outcome
 from harness.plan import Plan
 from processes import BIN
 from report import injected
@@ -16,6 +16,7 @@ from report import injected
 PATIENCE = 30  # seconds in which members may still be recovering from the last fault
 WAIT = 5  # seconds that the first attempt waits for the members' hashes; each further attempt doubles it
 IDENTICAL, DIFFERENT = 0, 4  # exit codes
+INCOMPLETE = "never-converged"  # the cause of a violation
 
 
 @dataclass
@@ -79,22 +80,18 @@ def conclude(plan: Plan, cluster: Any, healed: bool = True) -> tuple[list[dict[s
         if not required:
             return [], [f"verification was skipped: {result.detail}"]
         if time.monotonic() > deadline or not all(node.running for node in cluster):
-            return [_incomplete(cluster, result, plan.simulate and healed)], []
+            return [_incomplete(result, plan.simulate and healed)], []
         time.sleep(0.3)
         wait = min(2 * wait, PATIENCE)
     return [outcome.row("verify", result.verdict == "identical", result.detail, result.members)], []
 
 
-def _incomplete(cluster: Any, result: Result, must_converge: bool) -> dict[str, Any]:
-    if must_converge and (stuck := convergence.stuck_members(cluster)):
-        detail = f"{'; '.join(stuck)}, although all faults were healed over {convergence.OBSERVATION} s ago"
-        return {**outcome.row("verify", False, detail, len(cluster.nodes)), "causes": {convergence.CAUSE: len(stuck)}}
-    reasons = convergence.stated_reasons(cluster).values()
-    return {
-        **outcome.row(
-            "verify", "unknown", f"the members could not be compared: {'; '.join([*reasons, result.detail])}", 0
-        )
-    }
+def _incomplete(result: Result, must_complete: bool) -> dict[str, Any]:
+    """Only a simulation can tell members that never report from members on a slow machine."""
+    detail = f"the members could not be compared: {result.detail}"
+    if must_complete:
+        return {**outcome.row("verify", False, detail, 0), "causes": {INCOMPLETE: 1}}
+    return dict(outcome.row("verify", "unknown", detail, 0))
 
 
 def _skip_reason(plan: Plan, cluster: Any) -> str:

@@ -34,6 +34,7 @@ class Workload:
     share: float = 1  # with this share of --rate and --clients
     programs: tuple[str, ...] = ()
     ends_test: bool = False  # Run.is_finished() decides when the test ends
+    restarts_nodes: bool = False  # Run.conclude() does so, which would hide a stall from a later proof of service
 
     # Its cluster.
     history_prefix: str = ""
@@ -147,6 +148,7 @@ _ENTRIES = (
         run="harness.all_features.run",
         beside="mixed",
         share=0.2,
+        restarts_nodes=True,
         secure=True,
         sets_sizes=True,
         writes_heavily=True,

@@ -61,6 +61,7 @@ class Nemesis:
     hits_sites = False      # it can hit the clients of one site, so a test places them at several
     only_stops_nodes = False  # a node fault that may overlap with membership changes
     distorts_durations = False  # it changes the clock by which nodes measure TTLs
+    rejections: tuple = ()  # the error codes, among FROZEN and DISK_FULL, that it explains until `recovery` after its end
     recovery = 5.0     # seconds after which strong reads must be served again
 
     def __init__(self):

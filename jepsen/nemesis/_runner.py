@@ -38,6 +38,7 @@ class Runner:
         self.ended = []   # nodes that ended by themselves, likewise
         self.divergences = []  # disagreements between members that a nemesis saw, likewise
         self.intrusions = []  # foreign nodes that a member accepted, likewise
+        self.faults = []  # the history's lines of the faults that have ended
         self.passed = []  # Nemesis.passed of all faults
         self.ends_test = False
 
@@ -159,7 +160,8 @@ class Runner:
             active.record["detail"] = active.fault.detail
             if active.fault.missed:
                 active.record["missed"] = True
-        self.emit({**active.record, "until": self._now_us()})
+        self.faults.append({**active.record, "until": self._now_us()})
+        self.emit(self.faults[-1])
 
     def _failed(self, event, what, error):
         if isinstance(error, (Divergence, Intrusion)):

@@ -194,6 +194,7 @@ class DiskFull(_DiskNemesis):
     name = "disk-full"
     help = "another file fills the disk, leaving one megabyte or one page free"
     hold = (2.0, 5.0)
+    rejections = ("DISK_FULL",)
     recovery = 15.0  # RocksDB 7.8 may lose a flush: a node notices after 10 s, and restarts itself
 
     def begin(self):

@@ -15,7 +15,7 @@ LISTED = 20  # violations
 # The results of a health check.
 READY, UNREADY, SILENT = "ready", "unready", "silent"
 # The results of a write. SERVED means that a strong read of the node's own state succeeded too. DECLINED is a deliberate
-# rejection, such as that of a frozen cluster, which says nothing about the node.
+# rejection, during which a node is rightly ready. Its detail is the error code, for which the proof of service requires a fault.
 SERVED, WRITTEN, DECLINED, FAILED = "served", "written", "declined", "failed"
 QUEUED = "queued"  # It failed while a narrow link was full. Bytes moved, so the node may be ready.
 LOST = "lost"  # The node restarted meanwhile. A power cut closes no socket, so the write only timed out.

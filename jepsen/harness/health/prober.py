@@ -63,8 +63,9 @@ def write_result(status: int, body: str) -> Result:
         code = json.loads(body)["error"]["code"]
     if 200 <= status < 300 or code == "KEY_NOT_FOUND":
         return WRITTEN, ""
-    declined = status == TOO_MANY_REQUESTS or code in DECLINING_CODES
-    return DECLINED if declined else FAILED, f"{status}: {body}" if status else body
+    if code in DECLINING_CODES:
+        return DECLINED, code
+    return DECLINED if status == TOO_MANY_REQUESTS else FAILED, f"{status}: {body}" if status else body
 
 
 def write(poller: Poller, port: str, deadline: float) -> Result:
@@ -90,7 +91,7 @@ class Prober:
 
     def __init__(self, cluster: Cluster, recording: Recording) -> None:
         self._cluster, self._recording = cluster, recording
-        self._samples: list[Sample] = []
+        self.samples: list[Sample] = []
         self._latest: dict[tuple[int, str, str], str] = {}  # the result of each probe
         self._stopping = threading.Event()
         self._threads: list[threading.Thread] = []
@@ -112,9 +113,9 @@ class Prober:
     def conclude(self, stalls: list[checker.Period]) -> dict[str, Any]:
         """Writes health.jsonl, and returns a row of results.json."""
         with contextlib.closing(Recording(self._recording.path.with_name("health.jsonl"))) as journal:
-            for sample in self._samples:
+            for sample in self.samples:
                 journal.emit(dataclasses.asdict(sample))
-        return checker.check(self._samples, stalls)
+        return checker.check(self.samples, stalls)
 
     def _start(self, probe: Callable[..., None], *arguments: object) -> None:
         self._threads.append(threading.Thread(target=probe, args=arguments, name="health", daemon=True))
@@ -129,7 +130,7 @@ class Prober:
     def _record(self, node: Node, port: str, probe: str, at: int, result: Result) -> None:
         self._latest[node.id, port, probe] = result[0]
         detail = " ".join(result[1].split())[:MAX_DETAIL]
-        self._samples.append(Sample(node.id, port, probe, at, self._recording.now_us(), result[0], detail))
+        self.samples.append(Sample(node.id, port, probe, at, self._recording.now_us(), result[0], detail))
 
     def _poll(self, node: Node, port: str, path: str) -> None:
         with node.poller(HEALTH_TIMEOUT, etcd=port == "etcd") as poller:

@@ -10,7 +10,7 @@ from pathlib import Path
 from unittest import mock
 
 import situations
-from harness import INVALID, UNKNOWN, VALID, convergence, crashes, outcome, plan, recheck, verification
+from harness import INVALID, UNKNOWN, VALID, crashes, outcome, plan, recheck, verification
 from report import causes, properties, staleness
 from report.history import read_history
 
@@ -183,40 +183,23 @@ class Members(CoverageTest):
                 node.before_start(node)
         self.assertEqual([line["crash"] for line in lines], ["kill", "power-loss"])
 
-    def conclude(self, before, after, simulate=True, healed=True):
-        """Node 3 has a full disk, which excuses no other node. Node 2 reports these statuses around the observation."""
-        nodes = [mock.Mock(id=i, files=self.path, binary=verification.BIN / "quorated") for i in (1, 2, 3)]
-        nodes[2].status = lambda: {"applied": 1, "disk_full": True}
-        nodes[0].status, nodes[1].status = lambda: {"applied": 9, "commit": 9, "leader": 1}, lambda: before
-        cluster = mock.MagicMock(nodes=nodes, __iter__=lambda _: iter(nodes))
+    def conclude(self, simulate=True, healed=True):
+        nodes = [mock.Mock(binary=verification.BIN / "quorated", status=lambda: {"disk_full": True})]
+        cluster = mock.MagicMock(__iter__=lambda _: iter(nodes))
         with mock.patch.multiple(
-            verification, PATIENCE=-1, run_once=lambda *_: verification.Result("incomplete", "")
-        ), mock.patch("time.sleep", lambda _: setattr(nodes[1], "status", lambda: after)):
+            verification, PATIENCE=-1, run_once=lambda *_: verification.Result("incomplete", "member 2: no answer")
+        ):
             return verification.conclude(plan.Plan("register", simulate=simulate), cluster, healed)[0][0]
 
-    def test_a_member_that_never_converges_is_a_violation(self):
-        for status, problem in (
-            ({"applied": 4, "leader": 1}, "stays at index 4 of 9"),
-            (None, "does not answer"),
-            ({"applied": 9}, "knows no leader"),
-        ):
-            results = {"checkers": [self.conclude(status, status)]}
-            self.assertEqual(list(causes.found(results)), [convergence.CAUSE])
-            self.assertIn(f"member 2 {problem}", causes.evidence(results, [], convergence.CAUSE))
-            self.assertIn(
-                ("Replica convergence", "violated"), [(one.name, one.result) for one in properties.of(results)]
-            )
+    def test_a_member_that_never_reports_is_a_violation_whatever_reason_it_states(self):
+        results = {"checkers": [self.conclude()]}
+        self.assertEqual(list(causes.found(results)), [verification.INCOMPLETE])
+        self.assertIn("member 2: no answer", causes.evidence(results, [], verification.INCOMPLETE))
+        self.assertIn(("Replica convergence", "violated"), [(one.name, one.result) for one in properties.of(results)])
 
-    def test_progress_a_reason_or_real_time_leave_convergence_unknown(self):
-        behind = {"applied": 4, "leader": 1}
-        rows = [
-            self.conclude(behind, behind | {"applied": 5}),
-            self.conclude(behind, behind | {"disk_full": True}),
-            self.conclude(behind, behind, simulate=False),
-            self.conclude(behind, behind, healed=False),
-        ]
-        (self.path / "QUARANTINED").touch()
-        self.assertEqual([row["valid"] for row in (*rows, self.conclude(None, None))], ["unknown"] * 5)
+    def test_real_time_or_a_remaining_fault_leave_convergence_unknown(self):
+        rows = [self.conclude(simulate=False), self.conclude(healed=False)]
+        self.assertEqual([row["valid"] for row in rows], ["unknown"] * 2)
 
 
 if __name__ == "__main__":

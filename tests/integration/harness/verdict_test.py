@@ -8,9 +8,10 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from harness import controls, convergence, outcome, plan
+from harness import controls, outcome, plan, verification
 from harness.health import checker as health
 from harness.library import checker as library
+from harness.proof import attempts
 from harness.simulation.trial import Trial
 from processes import BIN, ROOT
 from report import causes, injected, properties, terminal
@@ -212,7 +213,8 @@ class Headlines(VerdictTest):
         for path in (ROOT / "jepsen" / "harness").rglob("*.py"):
             names |= set(re.findall(r'(?:row|Tally)\(\s*"([\w-]+)",\s+(?!\s|"unknown")', path.read_text()))
         names -= {"name_", "checker"}  # variables, whose values are listed above
-        of_harness = {rule.cause for rule in health.RULES} | {convergence.CAUSE, "two-leaders", "corruption"}
+        of_harness = {rule.cause for rule in health.RULES} | {verification.INCOMPLETE, "two-leaders", "corruption"}
+        of_harness |= set(attempts.CAUSES)
         self.assertEqual(names | set(HISTORIES) | of_harness, set(causes.CAUSES))
         self.assertEqual(len(set(causes.CAUSES.values())), len(causes.CAUSES))
         for name in names:
