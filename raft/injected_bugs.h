@@ -39,6 +39,10 @@ enum class InjectedBug {
   kWrongErrorClass,
   // Entries that are not acknowledged within five heartbeats are sent again.
   kResendOnSilence,
+  // A disk that was full once counts as full until the node restarts.
+  kDiskStaysFull,
+  // A deposed leader keeps acknowledging entries as a follower, but never applies them.
+  kFollowerStopsApplying,
 
   // ---- Reads and anchors ----
   // The leader serves reads before it commits in its term (etcd #7331).
@@ -77,6 +81,10 @@ enum class InjectedBug {
   kAnchorUnapplied,
   // Staleness is the time since the last contact with the leader (Consul, rqlite).
   kLastContact,
+  // The HTTP and etcd ports drop the session token from a read level.
+  kIgnoredToken,
+  // A restarted node serves reads before it has applied what it served before the restart.
+  kReadsBeforeReplay,
 
   // ---- Polls ----
   // A poll that was sent before a read confirms that read.
@@ -107,6 +115,8 @@ enum class InjectedBug {
   // ---- Sessions, TTLs and watches ----
   // A retried session write is executed again (RedisRaft #13).
   kNoDedupe,
+  // A transaction skips its remaining changes after an increment whose result is zero.
+  kPartialTransaction,
   // Every write up to a session's highest sequence number counts as executed.
   kDedupeByHighestSeq,
   // The cluster clock runs twice as fast.
@@ -115,6 +125,8 @@ enum class InjectedBug {
   kOldDeadlineCounts,
   // The leader never proposes the expiry of keys.
   kKeysNeverExpire,
+  // A leader that inherits a running cluster clock never looks for anything to expire.
+  kExpiryStops,
   // A restarted node claims to know the changes from before its start.
   kWatchGap,
   // Watches resume one entry too early.

@@ -49,6 +49,12 @@ RECIPES = {
     "dropped-reply": {"workload": "everyday", "nemeses": "none", "simulated": True, "seeds": crowds_http_port,
                       "by": ["answered", "served"]},
     "lost-wake-up": {"workload": "everyday", "nemeses": "none", "simulated": True, "seeds": crowds_http_port, "by": ["served"]},
+    "ignored-token": {"workload": "etcd-register", "nemeses": "isolate-leader,slow", "read": "session", "by": ["session"]},
+    "reads-before-replay": {"workload": "register", "nemeses": "kill-one,kill-all", "read": "eventual", "by": ["eventual"]},
+    "partial-transaction": {"workload": "bank", "nemeses": "none", "by": ["bank"]},
+    "disk-stays-full": {"workload": "register", "nemeses": "disk-full", "simulated": True, "by": ["service"]},
+    "follower-stops-applying": {"workload": "register", "nemeses": "isolate-leader", "simulated": True, "by": ["service"]},
+    "expiry-stops": {"workload": "lock", "nemeses": "kill-leader", "simulated": True, "by": ["service"]},
     # In the workload's clients.
     "watcher-stays": {"workload": "watch", "nemeses": "isolate-leader", "hold": 14, "seconds": 24, "by": ["liveness"]},
     "lock-barging": {"workload": "lock", "nemeses": "none", "by": ["fairness"]},

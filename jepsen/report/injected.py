@@ -34,6 +34,12 @@ EXPECTED = {
     "no-carry-over": ("entries",),
     "dropped-reply": ("answered", "served"),
     "lost-wake-up": ("served", "answered"),  # an executed write may wait for the memory of its result
+    "ignored-token": ("read-your-writes", "monotonic-reads", "session"),
+    "reads-before-replay": ("eventual",),
+    "partial-transaction": ("bank",),
+    "disk-stays-full": ("no-write",),
+    "follower-stops-applying": ("no-read", "no-write"),
+    "expiry-stops": ("no-expiry", "no-handover"),
     "watcher-stays": ("liveness",),
     "lock-barging": ("fairness",),
     "lock-unguarded": ("fencing",),

@@ -21,14 +21,15 @@ endforeach()
 target_link_options(quorated-controls PRIVATE LINKER:--allow-multiple-definition)
 target_link_options(quorated-controls PRIVATE LINKER:--wrap=fsync  # for linked_bugs.cc
                                               LINKER:--wrap=_ZN7quorate13WatchedThread9SampleAllEv)
-# The functions that memory_bugs.cc, handshake_bug.cc and snapshot_bug.cc wrap.
+# The functions that linked_bugs.cc, memory_bugs.cc, handshake_bug.cc and snapshot_bug.cc wrap.
 set(HTTP_HANDLE _ZN7quorate7HttpApi6HandleERKNS_11HttpRequestESt8functionIFvNS_9HttpReplyEEE)
 set(ETCD_HANDLE _ZN7quorate7EtcdApi6HandleERKNS_11HttpRequestESt8functionIFvNS_9HttpReplyEEE)
 set(WAKE_ON_RELEASE _ZN7quorate6memory4Pool13WakeOnReleaseEPKvSt8functionIFvvEE)
 set(MAKE_HELLO _ZN7quorate6server9MakeHelloERKNS0_12PeerIdentityERKNS0_12KnownMembersE)
 set(MAKE_REPLY _ZN7quorate6server14MakeHelloReplyERKNS0_12PeerIdentityERKNS0_12KnownMembersE)
 set(INSTALLED _ZN7quorate4raft4Raft19OnSnapshotInstalledENSt6chrono8durationIlSt5ratioILl1ELl1000000EEEERKNS0_12SnapshotMarkE)
-foreach(method HTTP_HANDLE ETCD_HANDLE WAKE_ON_RELEASE MAKE_HELLO MAKE_REPLY INSTALLED)
+set(PARSE_LEVEL _ZN7quorate10ParseLevelESt17basic_string_viewIcSt11char_traitsIcEE)
+foreach(method PARSE_LEVEL HTTP_HANDLE ETCD_HANDLE WAKE_ON_RELEASE MAKE_HELLO MAKE_REPLY INSTALLED)
   target_compile_definitions(quorated-controls PRIVATE QUORATE_${method}="${${method}}")
   target_link_options(quorated-controls PRIVATE LINKER:--wrap=${${method}})
 endforeach()

@@ -2,9 +2,11 @@
 
 #include <sys/stat.h>
 
+#include <string_view>
 #include <vector>
 
 #include "base/progress.h"
+#include "quorate/level.h"
 #include "raft/injected_bugs.h"
 
 namespace quorate::storage {
@@ -40,3 +42,19 @@ Samples WrappedSampleAll() {
 }
 
 }  // namespace quorate::storage
+
+namespace quorate {
+
+// The HTTP and etcd ports parse their read levels with this function of the client library.
+Result<Level> RealParseLevel(std::string_view text) asm("__real_" QUORATE_PARSE_LEVEL);
+Result<Level> WrappedParseLevel(std::string_view text) asm("__wrap_" QUORATE_PARSE_LEVEL);
+
+Result<Level> WrappedParseLevel(std::string_view text) {
+  Result<Level> level = RealParseLevel(text);
+  QUORATE_INJECTED_BUG(kIgnoredToken) {
+    if (level) level->token.reset();
+  }
+  return level;
+}
+
+}  // namespace quorate

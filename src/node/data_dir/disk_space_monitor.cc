@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "raft/injected_bugs.h"
 #include "storage/files/inodes.h"
 
 namespace quorate::server {
@@ -73,6 +74,9 @@ void DiskSpaceMonitor::UpdateDiskFull() {
 }
 
 void DiskSpaceMonitor::UpdateFullReason(raft::Time now) {
+  QUORATE_INJECTED_BUG(kDiskStaysFull) {
+    if (full()) return;
+  }
   std::string shortage = DescribeShortage();
   // Space must stay available until the next check. Transient space, such as that released by a
   // failed flush, does not count.

@@ -36,6 +36,7 @@ void SessionKeeper::Lead(raft::Term term, std::uint64_t clock_us, raft::Time now
   base_at_ = looked_at_ = now;
   next_look_ = now;
   asking_ = more_ = disk_full_ = paused_ = stamp_due_ = false;
+  QUORATE_INJECTED_BUG(kExpiryStops) asking_ = clock_us != 0;
   proposed_ = 0;
 }
 
