@@ -120,6 +120,7 @@ CAUSES = {
     "refusals": "Operations were rejected without a valid reason",
     "errors-without-fault": "Operations failed while no fault was active",
     "availability": "The cluster was unavailable despite a healthy majority",
+    "sick-follower": "Calls failed although only one follower had a fault",
     "read-back": "The final reads were not served",
 }
 RANKS = {cause: rank for rank, cause in enumerate(CAUSES)}

@@ -157,6 +157,12 @@ OTHERS = (
     RECOVERY,
     NO_ERRORS,
     Property(
+        "Availability beside a sick follower",
+        "sick-follower",
+        "operations",
+        "Errors are rare while one follower's fault is the only one",
+    ),
+    Property(
         "Service after the last fault",
         "service",
         "calls",
@@ -329,7 +335,7 @@ def _against_crashes(durability: Result, results: Json) -> Result:
 def _of_running_cluster(judged: list[Result], model: str, invalid: bool) -> list[Result]:
     """Adds the properties that cannot be checked beside unknown faults and other users, with the reasons."""
     timed = "unknown faults and other traffic may cause delays"
-    reasons = dict.fromkeys(("availability", "service", *TIMED_CHECKERS.get(model, ())), timed)
+    reasons = dict.fromkeys(("availability", "sick-follower", "service", *TIMED_CHECKERS.get(model, ())), timed)
     reasons["verify"] = "it would read the keys of other users"
     skipped = [
         Result(one.name, one.meaning, NOT_CHECKED, 0, one.unit, reasons[one.checker])

@@ -140,6 +140,10 @@ class Line {
       history_.faults.push_back(std::move(fault_));
       return true;
     }
+    if (sample_.node != 0 && has_applied_) {
+      sample_.at = fault_.at;
+      history_.samples.push_back(sample_);
+    }
     return !is_operation_ || Finish();
   }
 
@@ -302,6 +306,25 @@ class Line {
         return true;
       case Tag("end"):
         return ReadTime(json_, history_.end);
+      case Tag("database"):
+        history_.other_database = true;
+        return json_.Skip();
+      default:
+        return SampleMember(tag);
+    }
+  }
+
+  // Another database's adapter may report anything in these fields.
+  bool SampleMember(std::uint64_t tag) {
+    if (history_.other_database || json_.Peek() < '0' || json_.Peek() > '9') return json_.Skip();
+    switch (tag) {
+      case Tag("sample"):
+        return Small(json_, sample_.node);
+      case Tag("leader"):
+        return Small(json_, sample_.leader);
+      case Tag("applied"):
+        has_applied_ = true;
+        return json_.Unsigned(sample_.applied);
       default:
         return json_.Skip();
     }
@@ -407,7 +430,7 @@ class Line {
     if (op.returned < op.invoked) {
       return Says("operation #" + std::to_string(op.number) + " returned before it was invoked");
     }
-    if (op.outcome == Outcome::kInfo) op.returned = kNever;  // giving up says nothing
+    if (op.outcome == Outcome::kInfo) op.gave_up = std::exchange(op.returned, kNever);
     if (op.function == Function::kCas && history_.values.item_count(op.value) != 2) {
       return Says("expected [old, new] as \"value\" of cas #" + std::to_string(op.number));
     }
@@ -422,6 +445,7 @@ class Line {
   History& history_;
   Operation operation_;
   Fault fault_;
+  Sample sample_;
   std::string error_;
   bool is_header_ = false;
   bool is_operation_ = false;
@@ -430,6 +454,7 @@ class Line {
   bool has_function_ = false;
   bool has_invoked_ = false;
   bool has_type_ = false;
+  bool has_applied_ = false;
 };
 
 bool IsBlank(std::string_view line) {

@@ -107,6 +107,7 @@ struct Operation {
   std::int64_t client = 0;
   Time invoked = 0;
   Time returned = kNever;  // kNever: no answer, it may take effect at any time later or never
+  Time gave_up = kNever;   // of an unknown outcome: when the client stopped waiting, if recorded
   Function function = Function::kRead;
   Outcome outcome = Outcome::kInfo;
   Level level = Level::kStrong;
@@ -168,6 +169,14 @@ struct Fault {
   std::uint32_t sites = 1;
 };
 
+// The status that a node reported.
+struct Sample {
+  Time at = 0;
+  std::uint32_t node = 0;
+  std::uint32_t leader = 0;  // 0: it knew none
+  std::uint64_t applied = 0;
+};
+
 enum class Format : std::uint8_t { kQuorate, kEvents };
 
 struct History {
@@ -177,6 +186,7 @@ struct History {
   Format format = Format::kQuorate;
   Model model = Model::kUnknown;
   bool external = false;              // the faults are unknown, so only safety can be judged
+  bool other_database = false;        // the tested database is not Quorate
   std::uint32_t nodes = 0;            // 0: not known
   std::optional<std::int64_t> total;  // of a bank
   Time recovery = 5'000'000;          // within which strong reads must be served after a fault
@@ -189,6 +199,7 @@ struct History {
   std::vector<Operation> operations;
   std::vector<Failure> failures;
   std::vector<Fault> faults;
+  std::vector<Sample> samples;  // of the nodes that answered
   ValueTable values;
   // What an object is before the first write; kNil unless the format or an option says otherwise.
   Value initial = kNil;

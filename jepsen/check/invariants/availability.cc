@@ -6,6 +6,7 @@
 #include <string>
 
 #include "jepsen/check/invariants/calm.h"
+#include "jepsen/check/invariants/error_tally.h"
 #include "jepsen/check/invariants/findings.h"
 #include "jepsen/check/invariants/index.h"
 #include "jepsen/check/history/sentence.h"
@@ -16,67 +17,29 @@ namespace {
 
 constexpr std::string_view kAvailability = "availability";
 constexpr std::string_view kInTime = "in time";
-constexpr std::uint64_t kFewestErrors = 10;
-
-// Answers that tell of the data, not of the cluster.
-bool IsAboutData(const History& history, const Operation& op) {
-  if (op.function == Function::kUse || op.acquires() || op.releases() || op.compared_unequal) {
-    return true;
-  }
-  if (HasHolders(history.model) && op.function == Function::kWrite) return true;  // it was fenced
-  return history.values.text(history.failure(op).kind) == "final";
-}
-
-constexpr Time kPatience = 1'000'000;
-// Of all operations in calm that somebody who waits for less than that may see time out.
-constexpr double kMostImpatient = 0.2;
-
-// Who gives up so soon may see any hiccup of the machine as an error.
-bool IsImpatient(const History& history, const Operation& op) {
-  return history.timeout < kPatience && history.values.text(history.failure(op).code) == "DEADLINE";
-}
 
 void CheckErrorsInCalm(const History& history, const WhiteBoxOptions& options, Findings& findings,
                        Report& report) {
   const Time limit = options.availability_limit_us;
   const Calm calm(history, limit);
-  std::uint64_t all = 0;
-  std::uint64_t errors = 0;
-  std::uint64_t impatient = 0;
-  Position example = kNowhere;
+  ErrorTally tally(history);
   for (Position i = 0; i < history.operations.size(); ++i) {
     const Operation& op = history.operations[i];
-    if (op.on_unmet == OnUnmet::kRefuse || op.impatient) continue;
-    if (op.function == Function::kFollow || op.function == Function::kObserve) continue;  // no requests
+    if (!WaitsForService(op)) continue;
     const Time ended = op.returned == kNever ? op.invoked : op.returned;
     if (!calm.Covers(op.invoked, ended)) continue;
     // What never got an answer may have been hit by a fault that came right after.
     if (op.returned == kNever && !calm.Covers(op.invoked, op.invoked + limit)) continue;
-    ++all;
-    if (op.ok() || (op.outcome == Outcome::kFail && IsAboutData(history, op))) continue;
-    if (IsImpatient(history, op)) {
-      ++impatient;
-      if (example == kNowhere) example = i;
-      continue;
-    }
-    ++errors;
-    example = i;
+    tally.Add(i);
   }
-  if (static_cast<double>(impatient) > kMostImpatient * static_cast<double>(all)) {
-    errors += impatient;
-  }
-  const std::string found = std::to_string(errors) + " of " + std::to_string(all) +
+  const std::string found = std::to_string(tally.errors()) + " of " +
+                            std::to_string(tally.operations()) +
                             " operations failed while no fault was active";
   findings.Row(kAvailability).detail = found;
-  report.operations_without_fault = all;
-  if (errors < kFewestErrors ||
-      static_cast<double>(errors) <= options.healthy_error_rate * static_cast<double>(all)) {
-    return;
-  }
-  findings.Violated(kAvailability, {example}, [&] {
-    const Operation& op = history.operations[example];
-    return found + ", e.g. " + Called(history, op) + " (" +
-           PlainText(history.values, history.failure(op).code) + ")";
+  report.operations_without_fault = tally.operations();
+  if (!tally.Exceeds(options.healthy_error_rate)) return;
+  findings.Violated(kAvailability, {tally.example()}, [&] {
+    return found + ", e.g. " + tally.DescribeExample();
   }, kErrorsWithoutFault);
 }
 

@@ -71,5 +71,7 @@ void CheckSessionRejections(const Index& index, Findings& findings);
 // availability.cc
 void CheckAvailability(const Index& index, const WhiteBoxOptions& options, Findings& findings,
                        Report& report);
+// sick_follower.cc. It adds a row only if it judges an operation.
+void CheckSickFollower(const Index& index, const WhiteBoxOptions& options, Findings& findings);
 
 }  // namespace quorate::check
