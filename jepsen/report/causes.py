@@ -12,6 +12,7 @@ CAUSES = {
     "lost-write": "Acknowledged writes were lost",
     "not-failed": "Writes reported as failed took effect",
     "duplicate": "Writes took effect twice",
+    "missing-append": "A reply lacked appended text that another reply had shown",
     "wrong-sum": "Increments or appends did not add up",
     "exactly-once": "Writes did not take effect exactly once",
     "log-diverged": "Replies disagreed about a committed log entry",

@@ -9,7 +9,7 @@ from report.history import as_text, count
 HOLDS, VIOLATED, UNKNOWN, NOT_CHECKED = "holds", "violated", "unknown", "not checked"
 # After one of these, a log index no longer identifies one state, and the checks that compare indexes prove little.
 WRONG_STATE = ("lost-write", "log-diverged", "wrong-value", "answers", "states")
-WRONG_EFFECT = ("not-failed", "duplicate", "wrong-sum", "exactly-once", "bank")
+WRONG_EFFECT = ("not-failed", "duplicate", "missing-append", "wrong-sum", "exactly-once", "bank")
 TRANSACTIONAL = ("bank", "multi-register", "ranges")
 # Quorate's models whose results are not checked for linearizability, each with its own main property.
 WITHOUT_SEARCH = {
@@ -70,7 +70,7 @@ DURABILITY = Property(
     "writes",
     "No acknowledged write is missing from a later state",
     ("lost-write",),
-    doubted_by=WRONG_STATE + ("wrong-sum", "exactly-once", "bank", "write-order", "linearizable"),
+    doubted_by=WRONG_STATE + ("missing-append", "wrong-sum", "exactly-once", "bank", "write-order", "linearizable"),
     needs=("values",),
 )
 RECOVERY = Property(

@@ -18,6 +18,7 @@ inline constexpr std::string_view kLostWrite = "lost-write";
 inline constexpr std::string_view kNotFailed = "not-failed";  // it took effect all the same
 inline constexpr std::string_view kDuplicate = "duplicate";
 inline constexpr std::string_view kLogDiverged = "log-diverged";  // two entries at one index
+inline constexpr std::string_view kMissingAppend = "missing-append";  // in one reply
 inline constexpr std::string_view kWrongSum = "wrong-sum";
 inline constexpr std::string_view kWrongValue = "wrong-value";  // not the state at its index
 inline constexpr std::string_view kWrongComparison = "wrong-comparison";

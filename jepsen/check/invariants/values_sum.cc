@@ -11,6 +11,7 @@
 #include "jepsen/check/invariants/findings.h"
 #include "jepsen/check/invariants/increment_search.h"
 #include "jepsen/check/invariants/index.h"
+#include "jepsen/check/history/circumstances.h"
 #include "jepsen/check/history/sentence.h"
 #include "jepsen/check/invariants/white_box.h"
 
@@ -390,12 +391,9 @@ class Sums {
     if (!is_counter_) {
       const std::string whole(target.front);
       const std::string start = std::string(from.after.front) + std::string(from.after.back);
-      if (whole.starts_with(start)) {
-        rest = whole.substr(start.size());
-        blamed = Writer(line, Op(to.operation).key, rest);
-      } else {
-        cause = kLostWrite;
-      }
+      if (!whole.starts_with(start)) return ReportMissing(line, from, to, start, whole);
+      rest = whole.substr(start.size());
+      blamed = Writer(line, Op(to.operation).key, rest);
     }
     if (blamed != kNowhere) cause = Op(blamed).outcome == Outcome::kFail ? kNotFailed : kDuplicate;
     findings_.Violated(
@@ -407,6 +405,48 @@ class Sums {
         cause);
   }
 
+  // The text `later` of `to` does not begin with the text `earlier` of `from`. Either reply may be
+  // wrong, also through a bug in its client, so only further replies can prove a loss.
+  void ReportMissing(const Line& line, const Point& from, const Point& to, std::string_view earlier,
+                     std::string_view later) {
+    const Position lost = LostAppend(line, from, to);
+    findings_.Violated("exactly-once", {to.operation, from.operation, lost}, [&] {
+      const auto same = static_cast<std::size_t>(
+          std::ranges::mismatch(earlier, later).in1 - earlier.begin());
+      const Operation& op = Op(to.operation);
+      std::string text =
+          Called(history_, op) + " by client " + std::to_string(op.client) + " (" +
+          Circumstances(history_, op) + ") returned a value " + (op.is_read() ? "at" : "before") +
+          " index " + std::to_string(to.index) + " that does not begin with the value at index " +
+          std::to_string(from.index) + ". After " + std::to_string(same) + " equal bytes it has " +
+          Excerpt(later.substr(same)) + ", where " + Called(history_, Op(from.operation)) + " (" +
+          Circumstances(history_, Op(from.operation)) + ") shows " + Excerpt(earlier.substr(same));
+      if (lost == kNowhere) return text;
+      return text + ". All later values also lack the acknowledged " + Called(history_, Op(lost));
+    }, lost == kNowhere ? kMissingAppend : kLostWrite);
+  }
+
+  static std::string Excerpt(std::string_view text) {
+    constexpr std::size_t kExcerptBytes = 40;
+    if (text.empty()) return "nothing";
+    return '"' + std::string(text.substr(0, kExcerptBytes)) + (text.size() > kExcerptBytes ? "...\"" : "\"");
+  }
+
+  // The last acknowledged append up to `from`, if all values from `to` on lack it, and several
+  // clients have seen them. Otherwise kNowhere.
+  Position LostAppend(const Line& line, const Point& from, const Point& to) const {
+    const Point* append = nullptr;
+    bool is_confirmed = false;
+    for (const Point& point : line.points) {
+      if (point.is_write && point.index <= from.index) append = &point;
+      if (append == nullptr || !point.known || point.index < to.index) continue;
+      const std::string_view piece = history_.values.text(append->added);
+      if (point.after.front.find(piece) != std::string_view::npos) return kNowhere;
+      is_confirmed = is_confirmed || Op(point.operation).client != Op(to.operation).client;
+    }
+    return is_confirmed ? append->operation : kNowhere;
+  }
+
   static std::string Since(const Point& from) {
     return from.operation == kNowhere ? "from the beginning"
                                       : "after index " + std::to_string(from.index);
@@ -416,8 +456,9 @@ class Sums {
     const std::string text =
         Describe(history_, Op(to.operation)) + " at index " + std::to_string(to.index) + ": ";
     if (!is_counter_) {
-      return text + "the content at index " + std::to_string(from.index) +
-             " has been lost";
+      return text + "the value has not grown " + Since(from) +
+             ", although the history shows a write in between (" +
+             Circumstances(history_, Op(to.operation)) + ")";
     }
     return text + Since(from) + " the counter went from " + std::to_string(from.after.number) +
            " to " + std::to_string(target.number) + ", but the increments in between do not add up";

@@ -47,6 +47,10 @@ HISTORIES = {
     "not-failed": ("register", [op("write", 0, value="a", type="fail"), read(10, "a", 1, 1)]),
     "duplicate": ("register", [write(0, "a", 1), read(10, "a", 2, 2)]),
     "log-diverged": ("register", [write(0, "a", 1), read(10, "b", 1, 1)]),
+    "missing-append": (
+        "append",
+        [op("append", 0, value="a", result="", revision=1), op("append", 10, value="b", result="", revision=2)],
+    ),
     "wrong-sum": (
         "counter",
         [op("add", 0, value=1, result=1, revision=1), op("add", 10, value=1, result=3, revision=2)],

@@ -241,7 +241,7 @@ TEST(ExactlyOnce, AppendsAreThereOnce) {
   ExpectViolation(append(append(HistoryBuilder("append"), 0, "a", "", 1), 10, "b", "aa", 3), "exactly-once",
           "twice");
   ExpectViolation(append(append(HistoryBuilder("append"), 0, "a", "", 1), 10, "b", "", 3), "exactly-once",
-          "has been lost");
+          "does not begin with the value at index 1");
   ExpectViolation(
       append(append(HistoryBuilder("append"), 0, "a", "", 1).Op("append", 6, 7, "fail", R"(,"value":"x")"),
              10, "b", "ax", 3),
