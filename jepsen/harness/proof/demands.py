@@ -5,7 +5,7 @@ import os
 import wire
 from cluster import Cluster
 from harness.proof.attempts import Attempts, Failure, NO_DELIVERY, NO_EXPIRY, NO_HANDOVER, NO_READ, NO_WRITE
-from harness.proof.ports import AS_OF, DEADLINE, EtcdPort, LEVELS, NativePort, Port
+from harness.proof.ports import AS_OF, DEADLINE, EtcdPort, HttpPort, LEVELS, NativePort, Port
 from harness.proof.watches import Watch
 
 VALUE = "served"
@@ -39,6 +39,16 @@ def change_watched_key(attempts: Attempts, port: NativePort, key: str) -> None:
 
 def deliver(attempts: Attempts, watch: Watch) -> None:
     attempts.insist(NO_DELIVERY, "the delivery of a write to the watch", watch, watch.await_change)
+
+
+def scan(attempts: Attempts, port: HttpPort, key: str) -> None:
+    """A node answers a get from memory, but leaves a scan to another thread."""
+
+    def lists_key() -> None:
+        if key not in port.scan(key):
+            raise Failure("the reply lacks the write")
+
+    attempts.insist(NO_READ, "a scan", port, lists_key)
 
 
 def expire_key(attempts: Attempts, port: NativePort, key: str) -> None:

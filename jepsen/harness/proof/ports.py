@@ -88,15 +88,21 @@ class HttpPort(Port):
     name = "HTTP"
 
     def put(self, key: str, value: str) -> None:
-        self._request("PUT", key, {}, value)
+        self._request("PUT", f"/{key}", {}, value)
 
     def get(self, key: str, level: str) -> str | None:
-        return self._request("GET", key, {"read": f"{level}:{self.position}" if level in (SESSION, AS_OF) else level})
+        read = f"{level}:{self.position}" if level in (SESSION, AS_OF) else level
+        return self._request("GET", f"/{key}", {"read": read})
 
-    def _request(self, method: str, key: str, parameters: dict[str, str], body: str | None = None) -> str | None:
+    def scan(self, prefix: str) -> list[str]:
+        """Returns the keys. Only the port's own node is asked."""
+        lines = self._request("GET", "", {"prefix": prefix, "node": str(self.node.id)}) or ""
+        return [json.loads(line).get("key") for line in lines.splitlines()]
+
+    def _request(self, method: str, path: str, parameters: dict[str, str], body: str | None = None) -> str | None:
         self._connection = self._connection or self.node.connection(SOCKET_TIMEOUT)
         query = urllib.parse.urlencode(parameters | {"deadline": f"{DEADLINE}s"})
-        self._connection.request(method, f"/v1/keys/{key}?{query}", body)
+        self._connection.request(method, f"/v1/keys{path}?{query}", body)
         response: http.client.HTTPResponse = self._connection.getresponse()
         text = response.read().decode()
         if response.status >= 300 and json.loads(text)["error"]["code"] != "KEY_NOT_FOUND":

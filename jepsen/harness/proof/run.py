@@ -120,6 +120,7 @@ class Proof(contextlib.ExitStack):
         lock, expiring = f"{self._prefix}lock", f"{self._prefix}expiring"
         return [
             *(functools.partial(demands.deliver, watch=one) for one in self._watches if one.node in self._cluster),
+            *(functools.partial(demands.scan, port=self._http(node), key=self._watched) for node in self._cluster),
             functools.partial(demands.expire_key, port=self._native(), key=expiring),
             functools.partial(demands.hand_over_lock, port=self._native(), cluster=self._cluster, lock=lock),
             *(

@@ -110,7 +110,7 @@ class LibraryWatch(Watch):
         if self._stopped.is_set():
             process.kill()
         lines = [json.loads(line) for line in process.communicate()[0].splitlines()]
-        error = next((line["error"] for line in lines if line.get("error")), {})
+        error: dict[str, Any] = next((line["error"] for line in lines if line.get("error")), {})
         if any(line.get("key") == self._key for line in lines):
             self._delivered.set()
         elif error.get("code") == "COMPACTED":

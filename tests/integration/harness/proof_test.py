@@ -75,8 +75,14 @@ class Demands(unittest.TestCase):
             demands.write_and_read(run.Attempts(0, mock.Mock()), port, "", has_history=False)
         self.assertEqual(raised.exception.cause, "no-read")
 
+    def test_a_scan_must_see_the_write(self):
+        with self.assertRaisesRegex(run.Unmet, "a scan .* lacks the write"):
+            demands.scan(run.Attempts(0, mock.Mock()), mock.Mock(scan=lambda prefix: []), "key")
+
     def test_each_watch_must_deliver(self):
-        with mock.patch.object(demands, "change_watched_key", lambda *_, **__: None):
+        with mock.patch.object(demands, "change_watched_key", lambda *_, **__: None), mock.patch.object(
+            demands, "scan"
+        ):
             row = self.refute("deliver")
         self.assert_violated(row, "no-delivery", 1 + 2 * MEMBERS, r"watch of the C\+\+ library")
 
