@@ -8,10 +8,10 @@ import unittest
 
 import proto_schema
 import wire
-from cluster import Cluster, tls_environment, wait_until
+from cluster import tls_environment, wait_until
 from etcd_client.snapshot import receive_blobs
 from etcd_support import EtcdTest
-from support import OK, REFUSED
+from support import OK, REFUSED, Cluster
 
 SCHEMA = proto_schema.load("client/proto/wire.proto")
 PERMISSION_DENIED, SNAPSHOT_READ = 7, 7

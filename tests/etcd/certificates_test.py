@@ -11,8 +11,9 @@ import time
 import unittest
 
 import wire
-from cluster import Cluster, free_ports, wait_until
+from cluster import free_ports, wait_until
 from etcd_client import GrpcClient, GrpcError
+from support import Cluster
 
 EC_KEY = ("ec", "-pkeyopt", "ec_paramgen_curve:P-256")
 HOSTS = "IP:127.0.0.1,DNS:etcd.example"

@@ -10,11 +10,12 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from cluster import Cluster, wait_until
+from cluster import wait_until
 from etcd_builder import STORED, EtcdBuilder, revision_key, wal_segment, with_trailer
 from etcd_client import b64
 from etcd_support import EtcdTest
 from processes import BIN, ROOT
+from support import Cluster
 
 FAILED, USAGE = 1, 2
 DENIED, OUT_OF_RANGE = 7, 11

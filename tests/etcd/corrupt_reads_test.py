@@ -2,11 +2,11 @@
 
 import unittest
 
-from cluster import Cluster, Node, wait_until
+from cluster import Node, wait_until
 from corruption_support import DAMAGED, FLAGS, PATIENCE, RECORDS, damage, load, stop_applying
 from etcd_client import Stream
 from etcd_support import EtcdTest
-from support import OK, OTHER, REFUSED
+from support import OK, OTHER, REFUSED, Cluster
 
 INTERNAL, UNAVAILABLE = 13, 14
 ALL = {"key": "k/", "range_end": "k0"}

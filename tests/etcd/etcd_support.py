@@ -6,9 +6,8 @@ import shutil
 import ssl
 import subprocess
 
-from cluster import Cluster
 from etcd_client import GrpcClient, GrpcError, JsonClient, b64
-from support import ClusterTest
+from support import Cluster, ClusterTest
 
 OBJECT = b"v" * 11_000
 OBJECTS = 400  # five pages of a scan

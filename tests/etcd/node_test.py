@@ -5,10 +5,10 @@ import re
 import subprocess
 import unittest
 
-from cluster import BIN, DIE_WITH_PARENT, Cluster, free_ports, spawn, wait_until
+from cluster import BIN, DIE_WITH_PARENT, free_ports, spawn, wait_until
 from etcd_client import GrpcClient
 from etcd_support import EtcdTest
-from support import USAGE
+from support import USAGE, Cluster
 
 FAILED_PRECONDITION, PERMISSION_DENIED, UNIMPLEMENTED = 9, 7, 12
 OPS = pathlib.Path(__file__).parents[2] / "ops"

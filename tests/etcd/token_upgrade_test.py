@@ -2,9 +2,10 @@
 
 import unittest
 
-from cluster import BIN, Cluster, wait_until
+from cluster import BIN, wait_until
 from etcd_support import EtcdTest
 from release_support import old_server
+from support import Cluster
 
 RELEASE = "40d7a68"
 

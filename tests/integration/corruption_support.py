@@ -6,7 +6,8 @@ from collections.abc import Iterable
 from pathlib import Path
 
 import wire
-from cluster import Cluster, Node, wait_until
+from cluster import Node, wait_until
+from support import Cluster
 
 WHOLE_LOG = ("--verify-interval", "0s")
 SHORT_LOG = (*WHOLE_LOG, "--segment-bytes", "1MiB", "--log-retain", "0")

@@ -5,9 +5,9 @@ import random
 import time
 
 import wire
-from cluster import Cluster, Node, wait_until
+from cluster import Node, wait_until
 from corruption_support import SHORT_LOG, reverse_in_table
-from support import OK, ClusterTest
+from support import OK, Cluster, ClusterTest
 
 VALUES = [random.Random(number).randbytes(8000) for number in range(200)]  # more than the log retains
 FLAGS = SHORT_LOG

@@ -7,8 +7,8 @@ import ssl
 import subprocess
 import unittest
 
-from cluster import BIN, Cluster, tls_environment
-from support import OK
+from cluster import BIN, tls_environment
+from support import OK, Cluster
 
 ADMIN, SHOP, GUEST = "operator", "shop", "guest"
 

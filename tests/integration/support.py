@@ -3,10 +3,19 @@
 import json
 import unittest
 
-from cluster import Cluster
+import cluster
+import situations
 
 OK, OTHER, USAGE, NOT_FOUND, COMPARE_FAILED, REFUSED, CANNOT_CONNECT, DEADLINE, UNKNOWN = range(9)
 INTERRUPTED = 130
+
+
+class Cluster(cluster.Cluster):
+    """Its nodes count situations, and therefore run the consistency assertions that are too costly for benchmarks."""
+
+    def __init__(self, *arguments, **options):
+        super().__init__(*arguments, **options)
+        situations.collect(self, self.directory)
 
 
 class ClusterTest(unittest.TestCase):

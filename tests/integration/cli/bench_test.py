@@ -8,7 +8,7 @@ from collections import Counter
 from unittest import mock
 
 import bench
-from cluster import Cluster, ClusterError
+from cluster import ClusterError
 from perf import conditions, kubernetes_row, peers, range_rows, rounds, volume_row
 from perf.command import Command
 from perf.count_row import EtcdCount
@@ -19,6 +19,7 @@ from perf.overwrites_row import Overwrites
 from perf.systems import run
 from perf.threads import ThreadTimes, thread_nanoseconds
 from perf.volume_steps import STEPS
+from support import Cluster
 
 
 class Workloads(unittest.TestCase):

@@ -13,8 +13,8 @@ import unittest
 
 import net
 import wire
-from cluster import BIN, Cluster, free_ports, wait_until
-from support import DEADLINE, INTERRUPTED, OK
+from cluster import BIN, free_ports, wait_until
+from support import DEADLINE, INTERRUPTED, OK, Cluster
 from tunnel import Tunnel
 
 MEGABIT = 125_000

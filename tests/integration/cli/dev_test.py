@@ -11,8 +11,8 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import BIN, Cluster, free_ports, wait_until
-from support import COMPARE_FAILED, NOT_FOUND, OK, REFUSED, USAGE
+from cluster import BIN, free_ports, wait_until
+from support import COMPARE_FAILED, NOT_FOUND, OK, REFUSED, USAGE, Cluster
 
 TEMPORARY_FAILURE = 75
 

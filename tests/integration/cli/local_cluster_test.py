@@ -10,8 +10,9 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from cluster import BIN, Cluster, wait_until
+from cluster import BIN, wait_until
 from processes import ROOT
+from support import Cluster
 
 
 def arguments_of(pid):

@@ -6,10 +6,10 @@ import os
 import unittest
 from typing import Any
 
-from cluster import Cluster, tls_environment, wait_until
+from cluster import tls_environment, wait_until
 from corruption_support import DAMAGED, FLAGS, PATIENCE, RECORDS, damage, load, stop_applying
 from nemesis import _read_faults, _tables
-from support import OK, OTHER, USAGE, ClusterTest
+from support import OK, OTHER, USAGE, Cluster, ClusterTest
 
 INCOMPLETE = 9
 KEYS_PER_BLOCK = 5  # at most

@@ -6,8 +6,8 @@ import os
 import shlex
 import unittest
 
-from cluster import Cluster, tls_environment, wait_until
-from support import OK, USAGE, ClusterTest
+from cluster import tls_environment, wait_until
+from support import OK, USAGE, Cluster, ClusterTest
 
 
 class Keys(ClusterTest):

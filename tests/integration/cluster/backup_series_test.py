@@ -13,9 +13,9 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import BIN, Cluster, wait_until
+from cluster import BIN, wait_until
 from manual import code_blocks
-from support import INTERRUPTED, OK, OTHER, USAGE, ClusterTest
+from support import INTERRUPTED, OK, OTHER, USAGE, Cluster, ClusterTest
 
 
 def corrupt(file):

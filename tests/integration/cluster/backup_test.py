@@ -8,8 +8,8 @@ import subprocess
 import tempfile
 import unittest
 
-from cluster import Cluster, wait_until
-from support import OK, OTHER, USAGE, ClusterTest
+from cluster import wait_until
+from support import OK, OTHER, USAGE, Cluster, ClusterTest
 
 RECORDS = 2_000
 

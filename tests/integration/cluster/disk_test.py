@@ -9,8 +9,8 @@ import tempfile
 import time
 import unittest
 
-from cluster import Cluster, wait_until
-from support import NOT_FOUND, OK, REFUSED, ClusterTest
+from cluster import wait_until
+from support import NOT_FOUND, OK, REFUSED, Cluster, ClusterTest
 from wire import Code, Connection
 
 SMALL = ("--memtable-bytes", "4MiB", "--segment-bytes", "1MiB", "--log-retain", "4MiB", "--log-max", "8MiB", "--min-free-bytes", "8MiB",

@@ -5,10 +5,10 @@ import unittest
 
 import corruption_support
 import wire
-from cluster import Cluster, Node, wait_until
+from cluster import Node, wait_until
 from harness.all_features.rebuilds import REPLACED, has_unexplained_rebuild
 from nemesis import _damage
-from support import NOT_FOUND, OK, ClusterTest
+from support import NOT_FOUND, OK, Cluster, ClusterTest
 
 VALUE = random.Random(1).randbytes(1000)  # incompressible, so that it can be found in a table
 CORRUPT = "\nquorate_database_corrupt %d\n"

@@ -14,10 +14,10 @@ import time
 import unittest
 
 import wire
-from cluster import BIN, Cluster, wait_until
+from cluster import BIN, wait_until
 from metrics_support import total
 from nemesis import hangs
-from support import OK
+from support import OK, Cluster
 
 PATIENCE = 40  # seconds
 VALUE = random.Random(1).randbytes(200_000)

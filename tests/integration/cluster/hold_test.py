@@ -5,9 +5,10 @@ import shutil
 import subprocess
 import unittest
 
-from cluster import BIN, Cluster, wait_until
+from cluster import BIN, wait_until
 from nemesis import NemesisError
 from nemesis.upgrade_trial import check_node
+from support import Cluster
 
 FLAG = "--hold-feature-version"
 

@@ -9,7 +9,8 @@ import threading
 import time
 import unittest
 
-from cluster import BIN, Cluster, free_ports, wait_until
+from cluster import BIN, free_ports, wait_until
+from support import Cluster
 
 
 class Identity(unittest.TestCase):

@@ -8,7 +8,8 @@ import ssl
 import unittest
 
 import wire
-from cluster import Cluster, Node, free_ports, wait_until
+from cluster import Node, free_ports, wait_until
+from support import Cluster
 
 PATIENCE = 30  # seconds
 

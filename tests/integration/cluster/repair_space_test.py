@@ -4,10 +4,10 @@ import shutil
 import subprocess
 import unittest
 
-from cluster import Cluster, wait_until
+from cluster import wait_until
 from repair_support import FLAGS, SET_ASIDE, VALUES, CorruptionTest
 from disk_test import can_mount
-from support import OK
+from support import OK, Cluster
 
 
 @unittest.skipUnless(can_mount(), "SKIPPED: small file systems need root and mount()")

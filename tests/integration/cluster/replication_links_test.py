@@ -8,10 +8,10 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import net
-from cluster import BIN, Cluster, wait_until
+from cluster import BIN, wait_until
 from metrics_support import total
 from nemesis import _hook
-from support import OK
+from support import OK, Cluster
 
 RESUME_SECONDS = 15
 MEGABIT = 125_000  # bytes per second

@@ -7,7 +7,8 @@ import unittest
 
 import proto_schema
 import wire
-from cluster import Cluster, wait_until
+from cluster import wait_until
+from support import Cluster
 from wire import Code
 
 SCHEMA = proto_schema.load("client/proto/wire.proto")

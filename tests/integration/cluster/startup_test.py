@@ -10,8 +10,8 @@ import tempfile
 import time
 import unittest
 
-from cluster import BIN, Cluster, free_ports, wait_until
-from support import OK, ClusterTest
+from cluster import BIN, free_ports, wait_until
+from support import OK, Cluster, ClusterTest
 from wire import Connection
 
 FAILED, USAGE, TRY_AGAIN = 1, 2, 75

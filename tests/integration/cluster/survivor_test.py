@@ -4,7 +4,8 @@ import shutil
 import subprocess
 import unittest
 
-from cluster import Cluster, wait_until
+from cluster import wait_until
+from support import Cluster
 
 
 class Survivor(unittest.TestCase):

@@ -4,7 +4,8 @@ import json
 import subprocess
 import unittest
 
-from cluster import BIN, Cluster, wait_until
+from cluster import BIN, wait_until
+from support import Cluster
 
 
 class PreferredLeader(unittest.TestCase):

@@ -10,8 +10,9 @@ import unittest
 
 import proto_schema
 import wire
-from cluster import ROOT, Cluster
+from cluster import ROOT
 from metrics_support import samples_of
+from support import Cluster
 
 SCHEMA = proto_schema.load("client/proto/wire.proto")
 HEADER = {"deadline_ms": 60_000}

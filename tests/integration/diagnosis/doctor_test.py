@@ -9,10 +9,10 @@ import time
 import unittest
 
 import nemesis
-from cluster import BIN, Cluster, wait_until
+from cluster import BIN, wait_until
 from nemesis.clocks import offset
 from processes import DIE_WITH_PARENT, spawn
-from support import OK
+from support import OK, Cluster
 
 PATIENCE = 30  # seconds until a fault must have been named
 

@@ -12,9 +12,9 @@ import ssl
 import unittest
 
 import browser
-from cluster import Cluster, wait_until
+from cluster import wait_until
 from net import namespaces
-from support import OK, OTHER, ClusterTest
+from support import OK, OTHER, Cluster, ClusterTest
 from web_support import needs_browser
 
 ATTACK = "<img src=x onerror=alert(1)>"  # short: nodes keep the beginnings of keys

@@ -6,8 +6,9 @@ import socket
 import subprocess
 import unittest
 
-from cluster import BIN, Cluster, free_ports, wait_until
+from cluster import BIN, free_ports, wait_until
 from metrics_support import samples_of, selectors, total
+from support import Cluster
 from wire import Connection, NotSent
 
 # These gauges are measurements or need TLS. A value of 0 would be wrong, and no rule applies increase() to them.

@@ -2,9 +2,10 @@
 
 import unittest
 
-from cluster import Cluster, wait_until
+from cluster import wait_until
 from practice_faults import FAULTS
 from practice_score import ask_doctor, choose_trials, is_false, is_named, kind_of
+from support import Cluster
 
 
 class Restarts(unittest.TestCase):

@@ -10,9 +10,10 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import wire
-from cluster import Cluster, wait_until
+from cluster import wait_until
 from harness.all_features import rebuilds
 from nemesis import _damage, _tables
+from support import Cluster
 
 # Prints the error number of each read of 10 bytes.
 READER = """

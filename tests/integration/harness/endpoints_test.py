@@ -8,11 +8,12 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from cluster import Cluster, wait_until
+from cluster import wait_until
 from harness import HarnessError, INTERRUPTED, UNAVAILABLE, USAGE, VALID, plan, remote_prefix
 from processes import ROOT
 from report import observed
 from report.history import read_history
+from support import Cluster
 
 SECOND = 1_000_000
 

@@ -8,7 +8,7 @@ from unittest import mock
 
 import failure_text
 import nemesis
-from cluster import Cluster, ClusterError
+from cluster import ClusterError
 from harness import outcome, plan, terms, test
 from harness.all_features.recipes import RecipeRun
 from harness.differences import Comparison
@@ -16,6 +16,7 @@ from harness.etcd.mvcc import model
 from harness.everyday import run as everyday
 from harness.neighbours import run as neighbours
 from nemesis import _hook, _story
+from support import Cluster
 
 
 def missed(cluster, name, meanwhile=lambda: None):

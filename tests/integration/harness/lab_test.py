@@ -19,7 +19,7 @@ import urllib.error
 import urllib.request
 
 import browser
-from cluster import BIN, Cluster
+from cluster import BIN
 from lab.clock import Clock
 from lab.faults import FaultTracker, active_faults
 from lab.history import History, rebase_counter
@@ -28,6 +28,7 @@ from lab.stream import Stream
 from lab_support import PATIENCE, TITLE, Lab, answers, box, card, healthy, mark, press, visit, window
 from net import OK, Condition
 from processes import ROOT
+from support import Cluster
 from web_support import needs_browser
 
 CUT = Condition("cut")

@@ -17,11 +17,11 @@ from unittest import mock
 
 import nemesis
 import wire
-from cluster import BIN, ROOT, Cluster, wait_until
+from cluster import BIN, ROOT, wait_until
 from nemesis import REGISTRY, Event, Runner, schedule
 from nemesis.logs import SMALL_LOGS
 from processes import start_of
-from support import OK, CANNOT_CONNECT
+from support import OK, CANNOT_CONNECT, Cluster
 
 PATIENCE = 30  # seconds, for what happens at once on a machine with nothing else to do
 

@@ -3,11 +3,12 @@
 import unittest
 from unittest import mock
 
-from cluster import Cluster, wait_until
+from cluster import wait_until
 from harness.health.checker import DECLINED, SECOND, Sample, WRITE
 from harness.plan import Plan
 from harness.proof import demands, rejections, run, watches
 from report import causes
+from support import Cluster
 
 PORTS, MEMBERS = 3, 3
 

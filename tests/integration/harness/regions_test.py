@@ -11,7 +11,6 @@ from pathlib import Path
 from unittest import mock
 
 import net
-from cluster import Cluster
 from harness import USAGE, VALID
 from net import profile
 from net.profile import Placement
@@ -19,6 +18,7 @@ from processes import ROOT
 from regions import operations, page, tables
 from regions.probe import parse_sample
 from regions.results import Region, Report, Round, summarize
+from support import Cluster
 
 JEPSEN = [sys.executable, str(ROOT / "jepsen" / "run")]
 PATIENCE = 200  # seconds

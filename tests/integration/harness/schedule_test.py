@@ -5,9 +5,9 @@ import unittest
 from unittest import mock
 
 import nemesis
-from cluster import Cluster
 from harness import HarnessError, fault_list
 from nemesis import REGISTRY, NemesisError, schedule
+from support import Cluster
 
 
 class Schedules(unittest.TestCase):

@@ -3,8 +3,8 @@
 import unittest
 
 import net
-from cluster import Cluster
 from net import sites
+from support import Cluster
 
 
 class Sites(unittest.TestCase):

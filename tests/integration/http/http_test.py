@@ -14,9 +14,9 @@ import threading
 import unittest
 from pathlib import Path
 
-from cluster import Cluster, wait_until
+from cluster import wait_until
 from net import namespaces
-from support import OK, ClusterTest
+from support import OK, Cluster, ClusterTest
 
 ROOT = Path(__file__).parents[3]
 MANUAL = ROOT / "docs" / "guides" / "http-api.md"

@@ -8,9 +8,9 @@ import ssl
 import unittest
 import urllib.request
 
-from cluster import Cluster, wait_until
+from cluster import wait_until
 from collector import Collector
-from support import OK, ClusterTest
+from support import OK, Cluster, ClusterTest
 
 JSON = ("Content-Type", "application/json")
 DATE = "Tue, 14 Nov 2023 22:13:50 GMT"
@@ -262,7 +262,7 @@ class TraceExport(unittest.TestCase):
         with Collector() as collector:
             collector.interim = (100, 103)
             cluster = Cluster(1, flags=("--otlp-endpoint", collector.url, "--trace-sample", "1"))
-            cluster[1].environment = {
+            cluster[1].environment |= {
                 "OTEL_SERVICE_NAME": "store",
                 "OTEL_RESOURCE_ATTRIBUTES": "service.name=other, team = a%2Cb=c,service.namespace=shop",
             }

@@ -16,8 +16,8 @@ import threading
 import unittest
 from pathlib import Path
 
-from cluster import Cluster, free_ports, wait_until
-from support import OK, ClusterTest
+from cluster import free_ports, wait_until
+from support import OK, Cluster, ClusterTest
 from web_support import NGINX, needs_nginx
 
 DEPLOYMENT = Path(__file__).parents[3] / "docs" / "operations" / "deployment.md"

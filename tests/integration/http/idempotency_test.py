@@ -7,9 +7,9 @@ import unittest
 
 import proto_schema
 import wire
-from cluster import Cluster, tls_environment, wait_until
+from cluster import tls_environment, wait_until
 from metrics_support import total
-from support import COMPARE_FAILED, ClusterTest, UNKNOWN, USAGE
+from support import COMPARE_FAILED, Cluster, ClusterTest, UNKNOWN, USAGE
 
 
 def send(node, method, path, key, body=None, deadline="20s", **headers):

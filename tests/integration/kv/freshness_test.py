@@ -170,7 +170,8 @@ class Healthy(FreshnessTest):
                 staged.replace(offset.name)
             wall_clock("+0")
             node.kill()
-            node.environment = {"LD_PRELOAD": LIBRARY, "FAKETIME_TIMESTAMP_FILE": offset.name, "FAKETIME_NO_CACHE": "1",
+            usual = node.environment
+            node.environment = {**usual, "LD_PRELOAD": LIBRARY, "FAKETIME_TIMESTAMP_FILE": offset.name, "FAKETIME_NO_CACHE": "1",
                                 "FAKETIME_DONT_FAKE_MONOTONIC": "1", "FAKETIME_DONT_RESET": "1"}
             node.start()
             self.cluster.wait_ready()
@@ -185,7 +186,7 @@ class Healthy(FreshnessTest):
             self.assertGreater(sum(served), 0.9 * len(served))
             wall_clock("+3600")
             self.assertRegex(self.moved_hour(node), "moved", "the control: the node does see another time of day")
-        node.environment = {}
+        node.environment = usual
         node.start()
         self.cluster.wait_ready()
 

@@ -8,10 +8,10 @@ import unittest
 from concurrent.futures import ThreadPoolExecutor
 
 import wire
-from cluster import Cluster, wait_until
+from cluster import wait_until
 from harness.neighbours.stock import HOUR
 from proto_schema import load
-from support import ClusterTest, USAGE
+from support import Cluster, ClusterTest, USAGE
 
 SCHEMA = load("client/proto/wire.proto")
 PATIENCE = 30  # seconds

@@ -4,9 +4,10 @@ import ssl
 import unittest
 
 import history_wire as h
-from cluster import Cluster, wait_until
+from cluster import wait_until
 from metrics_support import total
 from nemesis import _hook
+from support import Cluster
 from wire import Code, Token, decode, delete_command, first
 
 

@@ -2,7 +2,8 @@
 
 import unittest
 
-from cluster import Cluster, wait_until
+from cluster import wait_until
+from support import Cluster
 from wire import STRONG, Connection
 
 

@@ -5,8 +5,8 @@ import unittest
 import urllib.request
 
 import simulated
-from cluster import Cluster
 from net import Condition
+from support import Cluster
 
 LAG_MS = 400
 

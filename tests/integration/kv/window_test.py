@@ -10,12 +10,13 @@ import random
 import re
 import unittest
 
-from cluster import Cluster, ClusterError, wait_until
+from cluster import ClusterError, wait_until
 from harness.neighbours.native_requests import fill, range_write, read, write
 from harness.neighbours.settings import GUEST, HISTORY_PREFIX
 from harness.neighbours.stock import HOUR, OWN
 from harness.neighbours.traffic import Traffic
 from processes import ROOT
+from support import Cluster
 from window_calls import ADMINISTRATIVE, KEY, OWNERLESS_LEASE, READS, SESSION, Target, WRITES
 
 CALLS = 300

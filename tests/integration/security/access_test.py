@@ -11,8 +11,8 @@ import unittest
 import urllib.error
 import urllib.request
 
-from cluster import BIN, ROOT, Cluster, tls_environment, tls_flags, wait_until
-from support import OK, REFUSED, ClusterTest
+from cluster import BIN, ROOT, tls_environment, tls_flags, wait_until
+from support import OK, REFUSED, Cluster, ClusterTest
 
 MANAGER, SHOP, BUSY, STRANGER = "manager", "shop", "busy", "client"
 GRANTS = ("--grant", "read,write,watch:shop/", "--grant", "read:prices/")

@@ -7,7 +7,8 @@ import tempfile
 import unittest
 from pathlib import Path
 
-from cluster import BIN, Cluster, wait_until
+from cluster import BIN, wait_until
+from support import Cluster
 
 
 class Renewal(unittest.TestCase):

@@ -12,9 +12,9 @@ import threading
 import time
 import unittest
 
-from cluster import BIN, ROOT, Cluster, tls_environment, tls_flags, wait_until
+from cluster import BIN, ROOT, tls_environment, tls_flags, wait_until
 from security_support import issue_expiring, needs_faketime
-from support import CANNOT_CONNECT, OK, OTHER, ClusterTest
+from support import CANNOT_CONNECT, OK, OTHER, Cluster, ClusterTest
 from wire import Connection, NotSent
 
 
