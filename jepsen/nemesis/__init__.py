@@ -26,7 +26,7 @@ class Divergence(NemesisError):
 
 
 class Intrusion(NemesisError):
-    """A member has accepted a node of another cluster, which makes the test invalid."""
+    """A member has accepted a node of another cluster or an older copy of a member, which makes the test invalid."""
 
 
 @dataclass
@@ -167,7 +167,7 @@ GROUPS = {
     "mix": ("isolate-leader", "halves", "bridge", "one-way", "flaky", "lossy", "swizzle", "kill-one", "kill-leader", "kill-all",
             "pause-leader", "rolling-restart", "small-logs"),
     "stories": ("swap-quorum", "crash-points", "crash-at-switch", "bit-flips", "lost-replies", "leader-in-minority", "chase-leader",
-                "duel", "figure-eight", "orphan-change", "stale-leader", "bad-blocks"),
+                "duel", "figure-eight", "orphan-change", "stale-leader", "bad-blocks", "old-copy"),
 }
 
 

@@ -41,6 +41,22 @@ def until(happened: Callable[[], T], seconds: float, every: float = EVENT_POLL) 
     return found
 
 
+def together(*works: Steps) -> Steps:
+    """Interleaves their steps until all have ended."""
+    due = dict.fromkeys(works, time.monotonic())
+    try:
+        while due:
+            work = min(due, key=due.__getitem__)
+            yield max(0.0, due[work] - time.monotonic())
+            if (pause := next(work, None)) is None:
+                del due[work]
+            else:
+                due[work] = time.monotonic() + pause
+    finally:
+        for work in works:
+            work.close()
+
+
 def watch_role(nodes: Iterable[Node], role: str) -> Callable[[], list[Node]]:
     """Returns a function that lists the nodes whose logs have shown this role since."""
     offsets = {node: node.log_path.stat().st_size for node in nodes}

@@ -1,6 +1,7 @@
 """Damage to the log or the tables of one member at a time."""
 
 import contextlib
+import inspect
 import itertools
 import os
 import struct
@@ -8,9 +9,9 @@ from collections.abc import Iterable
 from pathlib import Path
 
 from cluster import Cluster, Node
-from nemesis import _damage, _hook, _tables
+from nemesis import _damage, _hook, _interference, _tables
 from nemesis._simulated_disk import ANY_CALL, Call
-from nemesis._story import SERVING, STATUS_POLL, Steps, until
+from nemesis._story import EVENT_POLL, SERVING, STATUS_POLL, Steps, together, until
 from nemesis.crash_stories import CrashStory, START_TIMEOUT
 
 RECORD_HEADER = struct.Struct(
@@ -37,6 +38,10 @@ def proven_records(segment: Path) -> list[range]:
 
 
 class TableStory(CrashStory):
+    INTERFERENCES = (_interference.break_links, _interference.break_links, _interference.pause, None)
+    DELAYS = (0, 0, 0.05, 0.1)  # seconds from the finding to the interference. A repair takes about 0.2 s
+    DURATIONS = (0.5, 3)  # the range in election timeouts, so that only some interferences depose a leader
+
     def damage_table(self, node: Node, damage: _damage.Damage, restart: bool) -> Steps:
         """A restart empties the caches, and reads the blocks that a running node has already loaded."""
         yield from self.flush(node)
@@ -50,6 +55,27 @@ class TableStory(CrashStory):
                 node.crash_kind = "bit-flip" if restart and damage is _damage.flipped_bit else ""
         self.start_nodes([node])
 
+    def with_interference(self, node: Node, leader: Node, exposure: Steps) -> Steps:
+        """Runs `exposure`, in which the node may notice its damage. The seed may then disturb its repair.
+
+        The interference hits that node, or another that may have to send it a snapshot.
+        """
+        if not (interference := self.random.choice(self.INTERFERENCES)):
+            return exposure
+        source = self.random.choice([one for one in self.voters if one is not node]) if node is leader else leader
+        return together(exposure, self._interfere(interference, self.random.choice((node, source)), node, exposure))
+
+    def _interfere(self, interference: _interference.Interference, target: Node, node: Node, exposure: Steps) -> Steps:
+        while not _damage.knows_of_damage(node):
+            if inspect.getgeneratorstate(exposure) == inspect.GEN_CLOSED:
+                return
+            yield 4 * EVENT_POLL
+        yield self.random.choice(self.DELAYS)
+        if _damage.knows_of_damage(node):
+            with interference(self.cluster, target, self.random) as text:
+                self.fault.detail += f", and during its repair {text}"
+                yield self.election_timeout * self.random.uniform(*self.DURATIONS)
+
     @staticmethod
     def _await_repair(node: Node, undo: _damage.Undo) -> Steps:
         """The node must repair damage that it has noticed. Other damage must not remain until a second member is damaged."""
@@ -60,7 +86,7 @@ class TableStory(CrashStory):
 
 class BadBlocks(TableStory):
     name = "bad-blocks"
-    help = "a block of a table has a flipped bit or is unreadable until its node has repaired it. The node may crash meanwhile"
+    help = "a block of a table has a flipped bit or is unreadable until its node repairs it, which another fault may disturb"
     MAX_SYNCS = 8  # of directories, about as many as a repair makes
     MAX_CALLS = 6  # file operations between two of them
 
@@ -77,6 +103,9 @@ class BadBlocks(TableStory):
         damage, leads = self.variant(*itertools.product((_damage.flipped_bit, _damage.bad_sector), (True, False)))
         node = leader if leads else self.random.choice(followers + self.learners)
         yield from self.damage_table(node, damage, restart=self.random.random() < 1 / 3)
+        yield from self.with_interference(node, leader, self._expose_and_crash(node))
+
+    def _expose_and_crash(self, node: Node) -> Steps:
         yield from self._expose_damage(node)
         if _damage.knows_of_damage(node) and self.random.random() < 0.5:
             if (yield from self.run_to(node, Call.DIRECTORY_SYNC, self.random.randint(1, self.MAX_SYNCS))):
@@ -101,7 +130,7 @@ class BitFlips(TableStory):
         if harm := self.variant(self._flip_recent_record, self._flip_any_record, None):
             yield from self.swap_quorum(leader, followers, followers[0], harm)
         else:
-            yield from self._flip_table(self.some(1)[0])
+            yield from self._flip_table(self.some(1)[0], leader)
 
     def serve_with(self, victim: Node) -> Steps:
         yield from self._await_start(victim)
@@ -146,7 +175,10 @@ class BitFlips(TableStory):
             node.start(excused=True)
         self._damaged = None
 
-    def _flip_table(self, node: Node) -> Steps:
+    def _flip_table(self, node: Node, leader: Node) -> Steps:
         yield from self.damage_table(node, _damage.flipped_bit, restart=True)
+        yield from self.with_interference(node, leader, self._read_tables())
+
+    def _read_tables(self) -> Steps:
         yield 2 * SERVING
         yield from self.members_agree()  # reads all current data

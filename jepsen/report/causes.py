@@ -90,7 +90,7 @@ CAUSES = {
     "latency": "A well-behaved user had to wait too long",
     "throughput": "A well-behaved user lost too much throughput",
     "users": "An authorized request was denied",
-    "identity": "A member accepted a node of another cluster",
+    "identity": "A member accepted a foreign node or an old copy",
     "two-leaders": "Two nodes were leaders of the same term",
     "nodes": "A node exited unexpectedly",
     "corruption": "A node found corruption that no fault had caused",

@@ -179,7 +179,7 @@ OTHERS = (
         "Node integrity", "nodes", "nodes", "No node exits or finds corruption on its own, or shares a leader's term"
     ),
     Property("Final reads", "read-back", "keys", "Every node serves the keys after the last fault"),
-    Property("Separation of clusters", "identity", "members", "No member accepts a node of another cluster"),
+    Property("Separation of clusters", "identity", "members", "No member accepts a foreign node or an old copy"),
     # The workload all-features.
     Property(
         "Sequential write results", "answers", "writes", "Writes and transactions return the results of the log's order"

@@ -3,6 +3,7 @@
 
 import json
 import unittest
+from pathlib import Path
 
 from harness import INVALID, VALID
 from simulation_support import SimulationTest, attempt
@@ -23,6 +24,7 @@ SCENES = {
     "figure-eight": (5, "old-term-on-majority", ""),
     "orphan-change": (3, "configuration-replaced", ""),
     "stale-leader": (3, "read-at-deposed-leader", ""),
+    "old-copy": (4, "voters-changed", ""),
 }
 
 
@@ -39,6 +41,16 @@ class Stories(SimulationTest):
                 return
         self.fail(f"{faults} never reached {situation}")
 
+    def histories(self, faults, seconds):
+        """Yields the lines of a valid test for each seed."""
+        for seed in SEEDS:
+            out, _ = self.harness(
+                f"test --simulate -w register --network virtual --rate 40 --clients 10 --seed {seed} "
+                f"--faults {faults}@0.3-{seconds} --time {seconds + 1}",
+                VALID,
+            )
+            yield list(map(json.loads, (out / "history.jsonl").read_text().splitlines()))
+
     def test_each_story_reaches_its_situation(self):
         for name, (seconds, situation, options) in SCENES.items():
             with self.subTest(name):
@@ -51,6 +63,40 @@ class Stories(SimulationTest):
         )
         tests = (attempt(f"{words} --seed {seed}") for seed in SEEDS)
         self.assertTrue(any(done.code == INVALID and "strong" in done.checkers for done in tests))
+
+    def test_a_stale_leader_has_late_links_in_each_direction(self):
+        missing = {(True, False), (False, True), (True, True)}
+        for history in self.histories("stale-leader", 12):
+            for line in history:
+                late = {(source, target) for source, target, kind in line.get("links", ()) if kind == "slow"}
+                for node in 1, 2, 3:  # Only the leader has late links with both others.
+                    others = {1, 2, 3} - {node}
+                    missing.discard(
+                        (all((other, node) in late for other in others), all((node, other) in late for other in others))
+                    )
+            if not missing:
+                return
+        self.fail(f"these pairs of (inward, outward) never occurred: {missing}")
+
+    def test_repairs_meet_network_faults_and_pauses(self):
+        for name, missing in ("bad-blocks", {"links", "paused"}), ("bit-flips", {"during its repair"}):
+            with self.subTest(name):
+                for history in self.histories(name, 8):
+                    fault = next(line for line in history if "fault" in line)
+                    self.assertEqual(fault["nodes"], [1, 2, 3])
+                    last = [line for line in history if "links" in line][-1]
+                    self.assertEqual({kind for *_, kind in last["links"]}, {"ok"})
+                    self.assertLessEqual(last["at"], fault["until"])
+                    missing = {word for word in missing if word not in fault["detail"].partition(";")[2]}
+                    if not missing:
+                        break
+                self.assertEqual(missing, set())
+
+    def test_an_old_copy_without_a_quarantine_is_detected_and_replaced(self):
+        source = Path(__file__).with_name("undetected_rollback.py").read_text()
+        findings = self.script(source)
+        for words in "voted", "became ready to serve", "was not quarantined":
+            self.assertIn(f"{words} with an older copy of its directory", findings)
 
     def test_small_logs_force_a_snapshot_under_light_load(self):
         self.assert_reaches("snapshot-installed", "small-logs@0-5,kill-one@0.3-4", 4)

@@ -12,7 +12,7 @@ MODULES = {
     "Storage faults": ("disks", "hangs", "failed_reads", "corruption", "logs"),
     "Clock faults": ("clocks",),
     "Elections": ("election_stories", "read_stories"),
-    "Operator actions": ("members", "mistakes", "releases", "upgrade_trial"),
+    "Operator actions": ("members", "mistakes", "old_copies", "releases", "upgrade_trial"),
 }
 OTHER = "Other"  # such as a user's own nemeses
 

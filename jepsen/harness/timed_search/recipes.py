@@ -37,6 +37,8 @@ RECIPES = (
     Recipe("append set", "outage power-loss torn-write"),
     Recipe("register append", "swap-quorum", nodes=3, time=28),
     Recipe("register set", "bit-flips", nodes=3),
+    # Writes must resume once a full disk has room again.
+    Recipe("register append", "disk-full", nodes=3),
     # A member misses a membership change, and learns of it from a snapshot. Faults of equal length overlap the most.
     Recipe("append register watch", "members small-logs kill-one", hold=4, **SPARE_VOTERS),
     # One site loses its sessions and locks, while its rivals continue.
@@ -92,6 +94,7 @@ RECIPES = (
     # Operators' mistakes. A copy has its best chance while the original is away.
     Recipe("register append", "copy-one copy-all kill-one isolate-leader", nodes=3),
     Recipe("append register", "foreign-node renumber copy-all one-way", nodes=3, time=24, secure=True),
+    Recipe("append register", "old-copy", nodes=3),
     # The features above the log.
     Recipe("watch", "small-logs isolate-leader kill-returning rolling-restart", value_bytes=16 << 10),
     Recipe("transact bank", "apply-pauses kill-leader halves"),
