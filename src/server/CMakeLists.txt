@@ -52,6 +52,7 @@ quorate_library(quorate_server
   http2/session.cc http2/stream.cc
   leader_transfer/leader_transfer_policy.cc leader_transfer/replication_policy.cc leader_transfer/slow_leader_monitor.cc
   leader_transfer/preferred_leader_monitor.cc leader_transfer/preferred_leader_policy.cc leader_transfer/stalled_leader_policy.cc
+  leader_transfer/handover.cc leader_transfer/successor_ranking.cc
   lifecycle/certificate_watcher.cc lifecycle/config_reloader.cc lifecycle/shutdown_sequence.cc lifecycle/signal_handler.cc
   lifecycle/corruption_monitor.cc lifecycle/repair_policy.cc lifecycle/replication_monitor.cc lifecycle/stall_handler.cc
   metrics/etcd_families.cc metrics/family_builder.cc metrics/gateway_families.cc metrics/network_families.cc

@@ -11,6 +11,7 @@
 #include "base/situation.h"
 #include "client/proto/limits.h"
 #include "src/format/version.h"
+#include "src/server/leader_transfer/handover.h"
 #include "src/server/startup/peer_routes.h"
 #include "src/server/tracing/request_log.h"
 #include "src/server/util/clock.h"
@@ -235,10 +236,13 @@ void Server::CreateComponents() {
     // The reply must fit into one frame.
     return monitor_->Document(name, wire::kMaxClientFrameBytes - 2 * wire::kMaxHeaderBytes);
   };
+  const auto successors = [this] {
+    return Handover(*replica_, *transport_).Successors(BootTime());
+  };
   service_ = std::make_unique<Service>(
       Service::Deps{loop_, log_, metrics_, *replica_, client_addresses_,
                     [this] { return monitor_->Status(); }, document, tracer_.get(), security_,
-                    std::move(recovered_.pending_access), Monitor::kDocuments},
+                    std::move(recovered_.pending_access), Monitor::kDocuments, successors},
       options_.service, pools_);
   metrics_.database_rebuilt = recovered_.database_set_aside;
   metrics_.memory_budget = options_.memory.budget;

@@ -60,8 +60,7 @@ std::vector<Command> AddLeader(Syntax app) {
       "  quorate leader move\n"
       "  quorate leader move 3");
   Syntax move = leader.Subcommand("move", "Transfer leadership to another voter");
-  move.Option("id", *target, "Id of the new leader (default: the most up-to-date voter)")
-      .NotInConfig();
+  move.Option("id", *target, "Id of the new leader (default: the healthiest voter)").NotInConfig();
   move.Footer(
       "Use this before maintenance on the leader's machine. A leader transfer does not wait for "
       "an\n"

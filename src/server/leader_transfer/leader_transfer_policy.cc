@@ -3,6 +3,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "src/server/leader_transfer/successor_ranking.h"
+
 namespace quorate::server {
 namespace {
 
@@ -72,22 +74,20 @@ raft::Duration DistanceToMajority(const std::vector<raft::NodeId>& others,
   return round_trips[needed - 1];
 }
 
-raft::NodeId LeaderTransferPolicy::FasterCandidate(const Input& input) {
-  if (!input.commit_latency) return raft::kNoNode;
+std::vector<raft::NodeId> LeaderTransferPolicy::FasterCandidates(const Input& input) {
+  if (!input.commit_latency) return {};
   const raft::Duration own = *input.commit_latency;
-  raft::NodeId best = raft::kNoNode;
-  std::pair<std::uint32_t, raft::Duration> best_rank;
+  std::vector<SuccessorCandidate> faster;
   for (const auto& [id, latency] : input.candidates) {
     const std::uint32_t priority = input.priorities.contains(id) ? input.priorities.at(id) : 0;
     const raft::Duration there =
         priority < input.priority ? std::max(latency, input.distance) : latency;
     if (own < kSlowLeaderFactor * there || own - there < kSlowLeaderMargin) continue;
-    const std::pair rank(priority, -latency);
-    if (best != raft::kNoNode && rank <= best_rank) continue;
-    best = id;
-    best_rank = rank;
+    const Fitness fitness = input.fitness.contains(id) ? input.fitness.at(id) : Fitness::kUnknown;
+    faster.push_back(
+        {.id = id, .fitness = fitness, .priority = priority, .merit = -latency.count()});
   }
-  return best;
+  return RankSuccessors(std::move(faster), Urgency::kSlow);
 }
 
 raft::Duration LeaderTransferPolicy::RemainingCooldown(raft::Time now) const {
@@ -95,27 +95,26 @@ raft::Duration LeaderTransferPolicy::RemainingCooldown(raft::Time now) const {
   return last_transfer_ ? std::max(*last_transfer_ + cooldown_ - now, kNone) : kNone;
 }
 
-raft::NodeId LeaderTransferPolicy::ChooseTarget(const Input& input, raft::Time now) {
+std::vector<raft::NodeId> LeaderTransferPolicy::ChooseTargets(const Input& input, raft::Time now) {
   if (input.leader_term != leader_term_) {
     leader_term_ = input.leader_term;
     leader_since_ = now;
     slow_since_.reset();
   }
-  const raft::NodeId best = FasterCandidate(input);
+  std::vector<raft::NodeId> faster = FasterCandidates(input);
   const bool slow =
-      leader_term_ != 0 && best != raft::kNoNode && now - input.last_sync < kSlowLeaderPeriod;
+      leader_term_ != 0 && !faster.empty() && now - input.last_sync < kSlowLeaderPeriod;
   if (!slow) {
     slow_since_.reset();
-    return raft::kNoNode;
+    return {};
   }
   if (!slow_since_) slow_since_ = now;
   // Measured up to the last fsync, not up to now: an idle log does not show that the disk is still
   // slow.
   const bool persistently_slow = input.last_sync - *slow_since_ >= kSlowLeaderPeriod;
   const bool cooled_down = RemainingCooldown(now).count() == 0;
-  return persistently_slow && cooled_down && now - leader_since_ >= kMinLeaderTenure
-             ? best
-             : raft::kNoNode;
+  if (!persistently_slow || !cooled_down || now - leader_since_ < kMinLeaderTenure) return {};
+  return faster;
 }
 
 void LeaderTransferPolicy::OnTransferStarted(raft::Time now) {

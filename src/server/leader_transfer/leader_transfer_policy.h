@@ -13,6 +13,7 @@
 
 #include "raft/types.h"
 #include "src/server/peer/peer_prober.h"
+#include "src/server/peer/placement.h"
 
 namespace quorate::server {
 
@@ -47,8 +48,8 @@ raft::Duration DistanceToMajority(const std::vector<raft::NodeId>& others,
                                   const PeerProber& prober);
 
 // A transfer requires that the leader has been at least 10 times and 20 ms slower than the best
-// candidate for 10 s, and has led for 30 s. Among the candidates that are so much faster, the one
-// with the highest priority takes over.
+// candidate for 10 s, and has led for 30 s. The candidates that are so much faster are ranked
+// by successor_ranking.h.
 //
 // An operator who prefers a remote node has accepted its distance. A candidate with a lower
 // priority therefore counts as no faster than that distance.
@@ -67,13 +68,14 @@ class LeaderTransferPolicy {
     std::uint32_t priority = 0;                          // of this node
     raft::Duration distance{0};                          // DistanceToMajority()
     std::map<raft::NodeId, std::uint32_t> priorities{};  // of the candidates, 0 if absent
+    std::map<raft::NodeId, Fitness> fitness{};           // of the candidates, kUnknown if absent
   };
 
-  // The best of the candidates that are much faster than this node right now, or kNoNode.
-  static raft::NodeId FasterCandidate(const Input& input);
+  // The suitable candidates that are much faster than this node right now, with the best first.
+  static std::vector<raft::NodeId> FasterCandidates(const Input& input);
 
-  // Called once a second. Returns the node to transfer leadership to, or kNoNode for no transfer.
-  raft::NodeId ChooseTarget(const Input& input, raft::Time now);
+  // Called once a second. Returns the nodes to try in this order, or none for no transfer.
+  std::vector<raft::NodeId> ChooseTargets(const Input& input, raft::Time now);
   // Starts the cooldown.
   void OnTransferStarted(raft::Time now);
 

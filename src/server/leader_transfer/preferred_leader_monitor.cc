@@ -1,9 +1,10 @@
 #include "src/server/leader_transfer/preferred_leader_monitor.h"
 
-#include <variant>
+#include <vector>
 
 #include "raft/quorum.h"
 #include "src/node/replica.h"
+#include "src/server/leader_transfer/handover.h"
 #include "src/server/leader_transfer/replication_policy.h"
 #include "src/server/leader_transfer/slow_leader_monitor.h"
 #include "src/server/peer/peer_transport.h"
@@ -49,10 +50,10 @@ bool PreferredLeaderMonitor::Sweep(raft::Time now) {
   own.fitness = OwnFitness(own, now);
 
   const PreferredLeaderPolicy::Input input = PolicyInput(now);
-  const raft::NodeId target = policy_.ChooseTarget(input, now);
-  if (target == raft::kNoNode || deps_.replica.core().transfer_to() != raft::kNoNode) return false;
-  const auto started = deps_.replica.TransferLeadership(target);
-  if (std::holds_alternative<raft::ChangeRejection>(started)) return false;  // retried in a second
+  const std::vector<raft::NodeId> targets = policy_.ChooseTargets(input, now);
+  if (deps_.replica.core().transfer_to() != raft::kNoNode) return false;
+  const raft::NodeId target = TransferToFirst(deps_.replica, targets);
+  if (target == raft::kNoNode) return false;  // retried in a second
   policy_.OnTransferStarted(target);
   const Placement& there = input.peers.at(target).placement;
   deps_.log.Info("transferring leadership to a voter with a higher priority (--leader-priority)",

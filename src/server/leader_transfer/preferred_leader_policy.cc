@@ -4,6 +4,9 @@
 
 #include <algorithm>
 #include <chrono>
+#include <utility>
+
+#include "src/server/leader_transfer/successor_ranking.h"
 
 namespace quorate::server {
 namespace {
@@ -53,7 +56,9 @@ std::string ReasonToRestartWait(const PreferenceInput& input, raft::NodeId id) {
   const PreferredLeaderPolicy::Peer& peer = input.peers.at(id);
   if (!peer.voter) return "it is not a voter";
   if (!input.reaches.contains(id)) return "it is down, or its link to the leader is broken";
-  if (peer.placement.fitness != Fitness::kFit) return DescribeUnfitness(peer.placement);
+  if (!MaySucceed(peer.placement.fitness, Urgency::kWorking)) {
+    return DescribeUnfitness(peer.placement);
+  }
   if (!peer.keeps_up) return "it does not keep up with the leader's log";
   if (input.changing_members) return "a membership change is in progress";
   return "";
@@ -75,25 +80,28 @@ std::string ReasonToPostpone(const PreferenceInput& input, raft::NodeId id) {
 
 }  // namespace
 
-raft::NodeId PreferredLeaderPolicy::ChooseTarget(const Input& input, raft::Time now) {
+std::vector<raft::NodeId> PreferredLeaderPolicy::ChooseTargets(const Input& input, raft::Time now) {
   std::erase_if(records_, [&](const auto& record) { return !input.peers.contains(record.first); });
   // One membership change is often followed by the next.
   const bool changed = input.term != term_ || input.configuration != configuration_;
   term_ = input.term;
   configuration_ = input.configuration;
-  raft::NodeId best = raft::kNoNode;
-  std::uint32_t highest = input.priority;
+  std::vector<SuccessorCandidate> candidates;
   for (const auto& [id, peer] : input.peers) {
     Record& record = records_[id];
     CountFailures(input, id, record, now);
     if (changed || record.boot_id != peer.placement.boot_id) record.ready_since.reset();
     record.boot_id = peer.placement.boot_id;
-    if (!Judge(input, id, record, now) || peer.placement.priority <= highest) continue;
-    best = id;
-    highest = peer.placement.priority;
+    if (!Judge(input, id, record, now)) continue;
+    candidates.push_back(
+        {.id = id, .fitness = peer.placement.fitness, .priority = peer.placement.priority});
   }
+  std::vector<raft::NodeId> targets = RankSuccessors(std::move(candidates), Urgency::kWorking);
+  const auto must_wait = [this](raft::NodeId id) { return !WhyNotLeader(id).empty(); };
   // A short wait for the best voter saves a second transfer.
-  return WhyNotLeader(best).empty() ? best : raft::kNoNode;
+  if (!targets.empty() && must_wait(targets.front())) return {};
+  std::erase_if(targets, must_wait);
+  return targets;
 }
 
 void PreferredLeaderPolicy::CountFailures(const Input& input, raft::NodeId id, Record& record,

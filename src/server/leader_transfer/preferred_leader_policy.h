@@ -8,6 +8,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "raft/types.h"
 #include "src/server/peer/placement.h"
@@ -40,8 +41,8 @@ class PreferredLeaderPolicy {
     std::map<raft::NodeId, Peer> peers{};
   };
 
-  // Called once a second, in every role. Returns the node to transfer leadership to, or kNoNode.
-  raft::NodeId ChooseTarget(const Input& input, raft::Time now);
+  // Called once a second, in every role. Returns the nodes to try in this order, if any.
+  std::vector<raft::NodeId> ChooseTargets(const Input& input, raft::Time now);
   void OnTransferStarted(raft::NodeId target);
 
   // Why this leader keeps leadership although `peer` has a higher priority. Otherwise empty.

@@ -2,10 +2,11 @@
 
 #include <algorithm>
 #include <functional>
-#include <optional>
-#include <tuple>
+#include <utility>
+#include <vector>
 
 #include "client/proto/limits.h"
+#include "src/server/leader_transfer/successor_ranking.h"
 
 namespace quorate::server {
 namespace {
@@ -129,14 +130,22 @@ raft::NodeId ReplicationPolicy::ChooseSuccessor(const Input& input,
   const bool common_cause = failed_at_once && FormMajority(input, OwnVote::kExcluded, gave_way);
   if (common_cause && led_for_ < kWaitForCommonCause) return raft::kNoNode;
 
-  std::optional<std::tuple<bool, bool, std::uint32_t, raft::Index, raft::NodeId>> best;
+  std::vector<SuccessorCandidate> candidates;
   for (const auto& [id, follower] : input.followers) {
     if (!input.voters.Contains(id) || !CanWinElection(input, follower)) continue;
-    const std::tuple rank(!gave_way(id, follower), decision.blocking_links.contains(id),
-                          follower.priority, follower.match, id);
-    best = std::max(best.value_or(rank), rank);
+    candidates.push_back(
+        {.id = id,
+         .fitness = follower.fitness,
+         .promising = decision.blocking_links.contains(id) && !gave_way(id, follower),
+         .priority = follower.priority,
+         .merit = static_cast<std::int64_t>(follower.match)});
   }
-  return best ? std::get<4>(*best) : raft::kNoNode;
+  const auto successors = RankSuccessors(std::move(candidates), Urgency::kLeaving);
+  if (successors.empty()) return raft::kNoNode;
+  // Two faulty voters must not pass leadership back and forth while an unfit one is never tried.
+  const auto untried = std::ranges::find_if(
+      successors, [&](raft::NodeId id) { return !gave_way(id, input.followers.at(id)); });
+  return failed_at_once && untried != successors.end() ? *untried : successors.front();
 }
 
 }  // namespace quorate::server

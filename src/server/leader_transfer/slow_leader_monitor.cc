@@ -1,8 +1,7 @@
 #include "src/server/leader_transfer/slow_leader_monitor.h"
 
-#include <variant>
-
 #include "src/node/replica.h"
+#include "src/server/leader_transfer/handover.h"
 #include "src/server/peer/peer_transport.h"
 #include "src/server/util/logger.h"
 
@@ -26,8 +25,7 @@ bool SlowLeaderMonitor::Sweep(raft::Time now) {
   }
   transport_.SetLatency(latency);
   const LeaderTransferPolicy::Input input = PolicyInput(others, now);
-  would_lead_slowly_ =
-      transfer_enabled_ && LeaderTransferPolicy::FasterCandidate(input) != raft::kNoNode;
+  would_lead_slowly_ = transfer_enabled_ && !LeaderTransferPolicy::FasterCandidates(input).empty();
   return transfer_enabled_ && MaybeTransferLeadership(input, now);
 }
 
@@ -45,23 +43,19 @@ LeaderTransferPolicy::Input SlowLeaderMonitor::PolicyInput(
   for (const auto& [id, link] : transport_.prober().links()) {
     // Only a leader knows which voters keep up.
     const bool ready = core.configuration().IsVoter(id) && (!leads || core.KeepsUp(now, id)) &&
-                       link.last_heard && now - *link.last_heard < kMaxCandidateSilence &&
-                       link.placement.fitness != Fitness::kShuttingDown &&
-                       link.placement.fitness != Fitness::kCorrupt &&
-                       link.placement.fitness != Fitness::kGaveWay;
+                       link.last_heard && now - *link.last_heard < kMaxCandidateSilence;
     if (!ready || !link.reported.commit) continue;
     input.candidates[id] = *link.reported.commit;
-    input.priorities[id] = link.placement.EffectivePriority();
+    input.priorities[id] = link.placement.priority;
+    input.fitness[id] = link.placement.fitness;
   }
   return input;
 }
 
 bool SlowLeaderMonitor::MaybeTransferLeadership(const LeaderTransferPolicy::Input& input,
                                                 raft::Time now) {
-  const raft::NodeId target = policy_.ChooseTarget(input, now);
-  if (target == raft::kNoNode) return false;
-  const auto started = replica_.TransferLeadership(target);
-  if (std::holds_alternative<raft::ChangeRejection>(started)) return false;  // retried in a second
+  const raft::NodeId target = TransferToFirst(replica_, policy_.ChooseTargets(input, now));
+  if (target == raft::kNoNode) return false;  // retried in a second
   policy_.OnTransferStarted(now);
   const auto millis = [](std::optional<raft::Duration> time) {
     return time ? static_cast<double>(time->count()) / 1000 : 0;

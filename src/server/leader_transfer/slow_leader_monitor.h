@@ -7,6 +7,8 @@
 //   preferred_leader_policy.h   decides when a voter with a higher priority takes over
 //   stalled_leader_policy.h     decides who takes over from a leader with a stalled thread
 //   replication_policy.h        decides who takes over from a leader that cannot replicate
+//   successor_ranking.h         ranks the voters for all of these policies
+//   handover.h                  tries the ranked voters in turn, also for a leader that shuts down
 //
 // The transfer itself is Raft::TransferLeadership() in raft/leader_transfer.cc. An operator's
 // request for one is served by src/server/service/leader_transfer_handler.cc.

@@ -1,6 +1,9 @@
 #include "src/server/leader_transfer/stalled_leader_policy.h"
 
 #include <algorithm>
+#include <utility>
+
+#include "src/server/leader_transfer/successor_ranking.h"
 
 namespace quorate::server {
 
@@ -11,20 +14,18 @@ StalledLeaderPolicy::Decision StalledLeaderPolicy::Decide(const Input& input, ra
     const auto healthy = [&](const auto& voter) { return IsHealthy(voter.first, now); };
     return {.send_clients_away = std::ranges::any_of(input.others, healthy)};
   }
-  const raft::NodeId successor = ChooseSuccessor(input, now);
-  if (successor != raft::kNoNode) next_attempt_ = now + kRetryInterval;
-  return {.transfer_to = successor};
+  std::vector<raft::NodeId> successors = ChooseSuccessors(input, now);
+  if (!successors.empty()) next_attempt_ = now + kRetryInterval;
+  return {.successors = std::move(successors)};
 }
 
-// A slow voter is still better than a stalled one. So is one whose database is over its limit,
-// which keeps up, unlike one with a full disk.
+// A voter that keeps up has a working disk, even if its report leaves that open. Only a leader
+// knows who does.
 void StalledLeaderPolicy::Observe(const Input& input, raft::Time now) {
   std::map<raft::NodeId, raft::Time> healthy;
   for (const auto& [id, voter] : input.others) {
-    const bool works = voter.fitness == Fitness::kFit || voter.fitness == Fitness::kSlow ||
-                       voter.fitness == Fitness::kSuspended || voter.fitness == Fitness::kGaveWay ||
-                       (voter.fitness == Fitness::kCorrupt && voter.keeps_up) ||
-                       (voter.fitness == Fitness::kDiskFull && voter.keeps_up);
+    const bool works = voter.keeps_up ? MaySucceed(voter.fitness, Urgency::kStalled)
+                                      : ServesClients(voter.fitness);
     if (works) healthy[id] = healthy_since_.try_emplace(id, now).first->second;
   }
   healthy_since_.swap(healthy);
@@ -41,18 +42,19 @@ bool StalledLeaderPolicy::IsHealthy(raft::NodeId id, raft::Time now) const {
   return since != healthy_since_.end() && now - since->second >= kMinHealthyTime;
 }
 
-raft::NodeId StalledLeaderPolicy::ChooseSuccessor(const Input& input, raft::Time now) const {
+std::vector<raft::NodeId> StalledLeaderPolicy::ChooseSuccessors(const Input& input,
+                                                                raft::Time now) const {
   const auto predecessor = input.others.find(predecessor_);
   const bool common_cause = predecessor != input.others.end() &&
                             predecessor->second.fitness == Fitness::kDiskStalled &&
                             now - leads_since_.value_or(now) < kWaitForCommonCause;
-  if (common_cause || now < next_attempt_) return raft::kNoNode;
-  raft::NodeId best = raft::kNoNode;
+  if (common_cause || now < next_attempt_) return {};
+  std::vector<SuccessorCandidate> candidates;
   for (const auto& [id, voter] : input.others) {
     if (!voter.keeps_up || !IsHealthy(id, now)) continue;
-    if (best == raft::kNoNode || voter.priority > input.others.at(best).priority) best = id;
+    candidates.push_back({.id = id, .fitness = voter.fitness, .priority = voter.priority});
   }
-  return best;
+  return RankSuccessors(std::move(candidates), Urgency::kStalled);
 }
 
 }  // namespace quorate::server

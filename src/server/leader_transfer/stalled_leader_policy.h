@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <vector>
 
 #include "raft/types.h"
 #include "src/server/peer/placement.h"
@@ -22,7 +23,7 @@ class StalledLeaderPolicy {
   static constexpr std::chrono::seconds kRetryInterval{2};
 
   struct Voter {
-    Fitness fitness = Fitness::kUnknown;  // also if it has not been heard lately
+    Fitness fitness = Fitness::kUnknown;
     std::uint32_t priority = 0;
     bool keeps_up = false;
   };
@@ -30,10 +31,10 @@ class StalledLeaderPolicy {
     raft::NodeId self = raft::kNoNode;
     raft::NodeId leader = raft::kNoNode;
     bool stalled = false;
-    std::map<raft::NodeId, Voter> others{};
+    std::map<raft::NodeId, Voter> others{};  // those that have been heard lately
   };
   struct Decision {
-    raft::NodeId transfer_to = raft::kNoNode;
+    std::vector<raft::NodeId> successors{};  // to try in this order
     bool send_clients_away = false;
   };
 
@@ -43,7 +44,7 @@ class StalledLeaderPolicy {
  private:
   void Observe(const Input& input, raft::Time now);
   bool IsHealthy(raft::NodeId id, raft::Time now) const;
-  raft::NodeId ChooseSuccessor(const Input& input, raft::Time now) const;
+  std::vector<raft::NodeId> ChooseSuccessors(const Input& input, raft::Time now) const;
 
   std::map<raft::NodeId, raft::Time> healthy_since_;
   raft::NodeId predecessor_ = raft::kNoNode;  // the last other leader

@@ -3,9 +3,10 @@
 #include <algorithm>
 #include <chrono>
 #include <utility>
-#include <variant>
+#include <vector>
 
 #include "src/node/replica.h"
+#include "src/server/leader_transfer/handover.h"
 #include "src/server/metrics/metrics.h"
 #include "src/server/peer/peer_transport.h"
 #include "src/server/status/replica_verifier.h"
@@ -104,13 +105,12 @@ void CorruptionMonitor::GiveUpLeadership(const RepairPolicy::Input& input, raft:
   if (core.role() != raft::Role::kLeader || now < next_transfer_) return;
   const bool snapshot_needed =
       deps_.replica.repair().NeedsPeer() || FollowerNeedsSnapshot(core, input);
-  for (const raft::NodeId id : SuccessorsOfCorruptLeader(input, snapshot_needed)) {
-    if (!core.KeepsUp(now, id)) continue;
-    if (std::holds_alternative<raft::ChangeRejection>(deps_.replica.TransferLeadership(id)))
-      continue;
-    next_transfer_ = now + kCorruptionRetryPause;
-    return deps_.log.Info("transferring leadership, because the database is corrupt", {{"to", id}});
-  }
+  std::vector<raft::NodeId> successors = SuccessorsOfCorruptLeader(input, snapshot_needed);
+  std::erase_if(successors, [&](raft::NodeId id) { return !core.KeepsUp(now, id); });
+  const raft::NodeId target = TransferToFirst(deps_.replica, successors);
+  if (target == raft::kNoNode) return;
+  next_transfer_ = now + kCorruptionRetryPause;
+  deps_.log.Info("transferring leadership, because the database is corrupt", {{"to", target}});
 }
 
 }  // namespace quorate::server

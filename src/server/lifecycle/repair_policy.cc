@@ -3,6 +3,9 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <utility>
+
+#include "src/server/leader_transfer/successor_ranking.h"
 
 namespace quorate::server {
 namespace {
@@ -82,15 +85,12 @@ bool RepairPolicy::IsCheckDue(bool needed, raft::Time now) {
 
 std::vector<raft::NodeId> SuccessorsOfCorruptLeader(const RepairPolicy::Input& input,
                                                     bool snapshot_needed) {
-  std::vector<raft::NodeId> successors;
-  for (const Fitness fitness : {Fitness::kFit, Fitness::kUnknown, Fitness::kSuspended,
-                                Fitness::kSlow, Fitness::kDiskFull}) {
-    if (fitness != Fitness::kFit && !snapshot_needed) break;
-    for (const auto& [id, member] : input.reachable) {
-      if (member.fitness == fitness && input.voters.Contains(id)) successors.push_back(id);
-    }
+  std::vector<SuccessorCandidate> candidates;
+  for (const auto& [id, member] : input.reachable) {
+    if (input.voters.Contains(id)) candidates.push_back({.id = id, .fitness = member.fitness});
   }
-  return successors;
+  return RankSuccessors(std::move(candidates),
+                        snapshot_needed ? Urgency::kSnapshotNeeded : Urgency::kWorking);
 }
 
 }  // namespace quorate::server

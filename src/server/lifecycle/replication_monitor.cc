@@ -64,7 +64,7 @@ ReplicationPolicy::Input ReplicationMonitor::PolicyInput(raft::Time now) const {
                            .responds = now - progress->second.last_heard < max_silence,
                            .disk_full = progress->second.disk_full,
                            .fitness = link.placement.fitness,
-                           .priority = link.placement.EffectivePriority(),
+                           .priority = link.placement.priority,
                            .round_trip = link.round_trip.value_or(raft::Duration(0)),
                            .delivery = deps_.transport.DeliveryTo(id)};
   }

@@ -4,7 +4,6 @@
 #include <unistd.h>
 
 #include <chrono>
-#include <tuple>
 
 #include "src/node/replica.h"
 #include "src/server/etcd/etcd_port.h"
@@ -28,7 +27,8 @@ constexpr std::chrono::milliseconds kShutdownPollInterval{5};
 
 }  // namespace
 
-ShutdownSequence::ShutdownSequence(const Deps& deps) : deps_(deps), timer_(deps.loop.io()) {}
+ShutdownSequence::ShutdownSequence(const Deps& deps)
+    : deps_(deps), timer_(deps.loop.io()), handover_(deps.replica, deps.transport) {}
 
 void ShutdownSequence::Start() {
   if (started()) return;
@@ -40,26 +40,25 @@ void ShutdownSequence::Start() {
 
 void ShutdownSequence::StopAccepting() {
   started_at_ = BootTime();
-  stage_ = Stage::kTransferringLeadership;
+  stage_ = Stage::kDraining;
   deps_.service.StopAccepting();
   deps_.preferred_leader.OnShutdown();
-  const raft::NodeId successor = ChooseSuccessor();
-  if (successor != raft::kNoNode) deps_.replica.TransferLeadership(successor);
   Poll();
 }
 
 void ShutdownSequence::Poll() {
-  const raft::Duration elapsed = BootTime() - started_at_;
+  const raft::Time now = BootTime();
+  const raft::Duration elapsed = now - started_at_;
   if (elapsed > kShutdownExitDeadline) {
     deps_.log.Error("disk writes did not finish within 30 s, exiting without a clean shutdown");
     deps_.log.Flush();
     _exit(EX_TEMPFAIL);
   }
-  if (stage_ == Stage::kTransferringLeadership &&
-      (ChooseSuccessor() == raft::kNoNode || elapsed > kShutdownTransferDeadline)) {
-    stage_ = Stage::kDraining;
-  }
-  if (stage_ == Stage::kDraining && (deps_.service.Drained() || elapsed > kShutdownDrainDeadline)) {
+  // A follower can become the leader while it drains, if the leader was stopped at the same time.
+  const bool hands_over =
+      stage_ == Stage::kDraining && elapsed <= kShutdownTransferDeadline && handover_.Advance(now);
+  if (stage_ == Stage::kDraining && !hands_over &&
+      (deps_.service.Drained() || elapsed > kShutdownDrainDeadline)) {
     stage_ = Stage::kFlushing;
     Flush();
   }
@@ -77,29 +76,6 @@ void ShutdownSequence::Flush() {
     deps_.transport.Stop();
     deps_.loop.Stop();
   });
-}
-
-// Returns a connected voter that does not need a snapshot. It prefers one that is not shutting down
-// too, then the highest priority among those that keep up, then the longest log. The leader sends
-// it the missing entries before it campaigns. Returns kNoNode if there is none or this node is not
-// leader.
-raft::NodeId ShutdownSequence::ChooseSuccessor() const {
-  const raft::Raft& core = deps_.replica.core();
-  if (core.role() != raft::Role::kLeader) return raft::kNoNode;
-  raft::NodeId best = raft::kNoNode;
-  std::tuple<bool, std::uint32_t, raft::Index> best_rank;
-  for (const auto& [id, progress] : core.progress()) {
-    if (!core.configuration().IsVoter(id) || !deps_.transport.Connected(id)) continue;
-    if (progress.state_needed_from != 0) continue;
-    const Placement& placement = deps_.transport.prober().PlacementOf(id);
-    const std::tuple rank(placement.fitness != Fitness::kShuttingDown,
-                          core.KeepsUp(BootTime(), id) ? placement.EffectivePriority() : 0,
-                          progress.match);
-    if (best != raft::kNoNode && rank <= best_rank) continue;
-    best = id;
-    best_rank = rank;
-  }
-  return best;
 }
 
 }  // namespace quorate::server

@@ -11,6 +11,7 @@
 #include <cstdint>
 
 #include "raft/types.h"
+#include "src/server/leader_transfer/handover.h"
 
 namespace quorate::server {
 
@@ -55,21 +56,15 @@ class ShutdownSequence {
   bool started() const { return stage_ != Stage::kNotStarted; }
 
  private:
-  enum class Stage : std::uint8_t {
-    kNotStarted,
-    kClosingEtcdPort,
-    kTransferringLeadership,
-    kDraining,
-    kFlushing
-  };
+  enum class Stage : std::uint8_t { kNotStarted, kClosingEtcdPort, kDraining, kFlushing };
 
   void StopAccepting();
   void Poll();
   void Flush();
-  raft::NodeId ChooseSuccessor() const;
 
   const Deps deps_;
   boost::asio::steady_timer timer_;
+  Handover handover_;
   Stage stage_ = Stage::kNotStarted;
   raft::Time started_at_{0};
 };

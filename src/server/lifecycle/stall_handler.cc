@@ -2,9 +2,9 @@
 
 #include <chrono>
 #include <string>
-#include <variant>
 
 #include "src/node/replica.h"
+#include "src/server/leader_transfer/handover.h"
 #include "src/server/leader_transfer/preferred_leader_monitor.h"
 #include "src/server/metrics/metrics.h"
 #include "src/server/metrics/metrics_page.h"
@@ -21,11 +21,10 @@ void StallHandler::Tick(const ThreadDelays& delays, raft::Time now) {
   const StalledLeaderPolicy::Decision decision =
       policy_.Decide(PolicyInput(!stall.empty(), now), now);
   deps_.service.SetStall(decision.send_clients_away ? stall : "", now);
-  if (decision.transfer_to == raft::kNoNode) return;
-  const auto started = deps_.replica.TransferLeadership(decision.transfer_to);
-  if (std::holds_alternative<raft::ChangeRejection>(started)) return;
+  const raft::NodeId target = TransferToFirst(deps_.replica, decision.successors);
+  if (target == raft::kNoNode) return;
   deps_.log.Warn("transferring leadership, because this node has stalled",
-                 {{"to", decision.transfer_to}, {"reason", stall}});
+                 {{"to", target}, {"reason", stall}});
 }
 
 StalledLeaderPolicy::Input StallHandler::PolicyInput(bool stalled, raft::Time now) const {
@@ -33,10 +32,10 @@ StalledLeaderPolicy::Input StallHandler::PolicyInput(bool stalled, raft::Time no
   const raft::Raft& core = deps_.replica.core();
   StalledLeaderPolicy::Input input{.self = core.id(), .leader = core.leader(), .stalled = stalled};
   for (const auto& [id, link] : deps_.transport.prober().links()) {
-    if (!core.configuration().IsVoter(id)) continue;
     const bool heard = link.last_ping && now - *link.last_ping < kMaxSilence;
-    input.others[id] = {.fitness = heard ? link.placement.fitness : Fitness::kUnknown,
-                        .priority = link.placement.EffectivePriority(),
+    if (!heard || !core.configuration().IsVoter(id)) continue;
+    input.others[id] = {.fitness = link.placement.fitness,
+                        .priority = link.placement.priority,
                         .keeps_up = core.role() == raft::Role::kLeader && core.KeepsUp(now, id)};
   }
   return input;

@@ -16,6 +16,7 @@ inline constexpr std::size_t kMaxZoneBytes = 63;
 inline constexpr std::uint32_t kMaxLeaderPriority = 1000;
 
 // A node's own verdict on whether it could lead now. The numbers are sent to peers.
+// leader_transfer/successor_ranking.cc ranks the values.
 enum class Fitness : std::uint8_t {
   kUnknown = 0,  // an older release, or a reason that only a later release knows
   kFit = 1,
@@ -39,9 +40,6 @@ struct Placement {
   std::uint64_t boot_id = 0;         // reveals a restart between two reports
   std::set<raft::NodeId> reaches{};  // the members with which it has links in both directions
   bool commits_stalled = false;      // it leads, and its entries neither commit nor move
-
-  // The priority that counts when a leader must choose a successor now.
-  std::uint32_t EffectivePriority() const { return fitness == Fitness::kFit ? priority : 0; }
 };
 
 // Zones appear unescaped in tables, logs and metric labels. An empty zone means none.

@@ -57,7 +57,7 @@ struct ServiceComponents {
         observe(
             {requests, responder, replies, sessions, salvage, deps.document, deps.document_names}),
         members({deps.replica, authorizer, deps.addresses, requests, responder, deps.status}),
-        leader_transfer({deps.replica, requests, responder}),
+        leader_transfer({deps.replica, requests, responder, deps.successors}),
         watch({deps.replica, authorizer, requests, responder, reads}),
         access({deps.replica, authorizer, requests, responder, replies}) {}
 

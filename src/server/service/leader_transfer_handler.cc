@@ -7,6 +7,7 @@
 #include <variant>
 
 #include "src/node/replica.h"
+#include "src/server/leader_transfer/handover.h"
 #include "src/server/protocol/errors.h"
 #include "src/server/protocol/membership_errors.h"
 #include "src/server/rpc/request_tracker.h"
@@ -64,6 +65,10 @@ Validation<wire::Error> LeaderTransferHandler::Start(Transfer& transfer) {
   if (done) {
     transfer.successor = core.id();
     return {};
+  }
+  if (transfer.to == raft::kNoNode) {
+    transfer.successor = TransferToFirst(deps_.replica, deps_.successors());
+    if (transfer.successor != raft::kNoNode) return {};
   }
   const auto started = deps_.replica.TransferLeadership(transfer.to);
   if (const auto* rejection = std::get_if<raft::ChangeRejection>(&started)) {

@@ -4,6 +4,8 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
+#include <utility>
 #include <vector>
 
 #include "client/common/validation.h"
@@ -25,8 +27,9 @@ class LeaderTransferHandler {
     Replica& replica;
     RequestTracker& requests;
     Responder& responder;
+    std::function<std::vector<raft::NodeId>()> successors;  // see Service::Deps
   };
-  explicit LeaderTransferHandler(const Deps& deps) : deps_(deps) {}
+  explicit LeaderTransferHandler(Deps deps) : deps_(std::move(deps)) {}
 
   void Handle(const wire::Frame& frame, Request request);
   // Replies to the transfers that have finished. Call it after each pass of the replica.

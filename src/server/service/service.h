@@ -93,6 +93,8 @@ class Service {
     TransportSecurity security{};
     PendingAccess pending_access{};   // found in the log at startup
     std::string_view document_names;  // the names that `document` accepts, for error messages
+    // The voters that could take over from this node, with the best first.
+    std::function<std::vector<raft::NodeId>()> successors;
   };
 
   Service(Deps deps, const ServiceLimits& limits, memory::Pools pools);

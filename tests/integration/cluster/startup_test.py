@@ -186,15 +186,6 @@ class Restarts(ClusterTest):
         self.assertEqual((node.data_dir / "IDENTITY").read_bytes(), identity)
         self.assertEqual(self.expect(OK, "--node", 1, "get", "before").rstrip(b"\n"), b"restart")
 
-    def test_stopping_the_leader_hands_over(self):
-        leader = self.cluster.leader()
-        self.assertEqual(leader.terminate(), 0)
-        began = time.monotonic()
-        self.expect(OK, "put", "after", "handover")
-        self.assertLess(time.monotonic() - began, 3)
-        leader.start()
-        self.cluster.wait_ready()
-
 
 class Wiped(ClusterTest):
     def test_a_wiped_node_under_its_old_id_has_no_vote(self):

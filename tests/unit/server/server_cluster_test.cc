@@ -10,6 +10,10 @@ class ServerCluster : public ::testing::Test {
  protected:
   void SetUp() override {
     nodes_ = ClusterOptions(3, directory_.path());
+    StartNodes();
+  }
+
+  void StartNodes() {
     for (const ServerOptions& node : nodes_) {
       servers_[node.id] = std::make_unique<TestServer>(node);
       ASSERT_EQ(servers_[node.id]->error(), "");
@@ -280,7 +284,18 @@ TEST_F(ServerCluster, ScansAndMultiGetsTakeTheSameForm) {
   EXPECT_GT(second.certificate().age_us(), 0U);
 }
 
-TEST_F(ServerCluster, StoppingTheLeaderHandsOver) {
+class ServerClusterWithSlowElections : public ServerCluster {
+ protected:
+  static constexpr seconds kElectionTimeout{4};
+
+  void SetUp() override {
+    nodes_ = ClusterOptions(3, directory_.path());
+    for (ServerOptions& node : nodes_) node.replica.raft.election = kElectionTimeout;
+    StartNodes();
+  }
+};
+
+TEST_F(ServerClusterWithSlowElections, StoppingTheLeaderHandsOver) {
   {
     RawClient writer(port(leader_));
     writer.Hello();
@@ -291,7 +306,8 @@ TEST_F(ServerCluster, StoppingTheLeaderHandsOver) {
   const raft::NodeId next = WaitForLeader(nodes_);
   ASSERT_NE(next, raft::kNoNode);
   EXPECT_NE(next, leader_);
-  EXPECT_LT(std::chrono::steady_clock::now() - start, seconds(10));
+  EXPECT_LT(std::chrono::steady_clock::now() - start, kElectionTimeout - milliseconds(500))
+      << "the followers waited for their election timeout";
   RawClient reader(port(next));
   reader.Hello();
   EXPECT_TRUE(reader.Get("before").found());

@@ -11,6 +11,7 @@ using std::chrono::microseconds;
 using std::chrono::milliseconds;
 using std::chrono::minutes;
 using std::chrono::seconds;
+using Ids = std::vector<raft::NodeId>;
 
 constexpr raft::Time kStart = hours(1);
 
@@ -94,7 +95,7 @@ class LeaderTransferPolicyTest : public ::testing::Test {
                                               .commit_latency = commit_latency,
                                               .last_sync = now_,
                                               .candidates = {{2, others}}};
-      if (policy_.ChooseTarget(input, now_) == raft::kNoNode) continue;
+      if (policy_.ChooseTargets(input, now_).empty()) continue;
       policy_.OnTransferStarted(now_);
       return now_ - started;
     }
@@ -137,7 +138,7 @@ TEST_F(LeaderTransferPolicyTest, WhatIsUnknownIsNoReason) {
   for (LeaderTransferPolicy::Input input : {blind, alone, follows}) {
     for (int i = 0; i < 100; ++i) {
       input.last_sync = now_ += seconds(1);
-      EXPECT_EQ(policy_.ChooseTarget(input, now_), raft::kNoNode);
+      EXPECT_EQ(policy_.ChooseTargets(input, now_), Ids{});
     }
   }
 }
@@ -146,12 +147,12 @@ TEST_F(LeaderTransferPolicyTest, TheFastestTakesOver) {
   LeaderTransferPolicy::Input input{
       .leader_term = 5, .commit_latency = seconds(1), .last_sync = now_, .candidates = {}};
   input.candidates = {{2, milliseconds(9)}, {3, milliseconds(3)}, {4, milliseconds(7)}};
-  raft::NodeId to = raft::kNoNode;
+  Ids to;
   for (int i = 0; i < 40; ++i) {
     input.last_sync = now_ += seconds(1);
-    to = policy_.ChooseTarget(input, now_);
+    to = policy_.ChooseTargets(input, now_);
   }
-  EXPECT_EQ(to, 3U);
+  EXPECT_EQ(to, (Ids{3, 4, 2}));
 }
 
 TEST_F(LeaderTransferPolicyTest, AnIdleClusterStaysAsItIs) {
@@ -160,12 +161,12 @@ TEST_F(LeaderTransferPolicyTest, AnIdleClusterStaysAsItIs) {
   const raft::Time last_sync = now_;
   for (int i = 0; i < 1000; ++i) {
     now_ += seconds(1);
-    EXPECT_EQ(policy_.ChooseTarget({.leader_term = term_,
-                                    .commit_latency = milliseconds(400),
-                                    .last_sync = last_sync,
-                                    .candidates = {{2, milliseconds(2)}}},
-                                   now_),
-              raft::kNoNode)
+    EXPECT_EQ(policy_.ChooseTargets({.leader_term = term_,
+                                     .commit_latency = milliseconds(400),
+                                     .last_sync = last_sync,
+                                     .candidates = {{2, milliseconds(2)}}},
+                                    now_),
+              Ids{})
         << i;
   }
 }
@@ -202,11 +203,11 @@ TEST(LeaderTransferInCluster, NeverInCircles) {
       for (const auto& [other, _] : nodes) {
         if (other != id) input.candidates[other] = milliseconds(2);
       }
-      const raft::NodeId to = rule.ChooseTarget(input, now);
-      if (to == raft::kNoNode) continue;
+      const Ids to = rule.ChooseTargets(input, now);
+      if (to.empty()) continue;
       ASSERT_EQ(id, leader);
       rule.OnTransferStarted(now);
-      next = to;
+      next = to.front();
     }
     if (next == leader) continue;
     leader = next;

@@ -15,6 +15,7 @@ namespace {
 using std::chrono::milliseconds;
 using std::chrono::minutes;
 using std::chrono::seconds;
+using Ids = std::vector<raft::NodeId>;
 
 // The view of node 1, which leads. Node 3 is preferred.
 class PreferredLeader : public ::testing::Test {
@@ -37,7 +38,8 @@ class PreferredLeader : public ::testing::Test {
   int SecondsToTransfer(int limit = 1000) {
     for (int elapsed = 0; elapsed < limit; ++elapsed) {
       now_ += seconds(1);
-      target_ = policy_.ChooseTarget(input_, now_);
+      const Ids targets = policy_.ChooseTargets(input_, now_);
+      target_ = targets.empty() ? raft::kNoNode : targets.front();
       if (target_ == raft::kNoNode) continue;
       policy_.OnTransferStarted(target_);
       return elapsed;
@@ -175,18 +177,18 @@ TEST(SlowLeaderWithPriorities, PrefersTheHighestPriorityAmongMuchFasterVoters) {
       .commit_latency = milliseconds(400),
       .candidates = {{2, milliseconds(2)}, {3, milliseconds(9)}, {4, milliseconds(300)}},
       .priorities = {{3, 5}, {4, 10}}};
-  EXPECT_EQ(LeaderTransferPolicy::FasterCandidate(input), 3U);
+  EXPECT_EQ(LeaderTransferPolicy::FasterCandidates(input), (Ids{3, 2}));
 }
 
 TEST(SlowLeaderWithPriorities, TheDistanceOfAPreferredNodeIsNotSlowness) {
   LeaderTransferPolicy::Input input{.commit_latency = milliseconds(110),
                                     .candidates = {{2, milliseconds(2)}},
                                     .distance = milliseconds(80)};
-  EXPECT_EQ(LeaderTransferPolicy::FasterCandidate(input), 2U) << "it is not preferred";
+  EXPECT_EQ(LeaderTransferPolicy::FasterCandidates(input), Ids{2}) << "it is not preferred";
   input.priority = 10;
-  EXPECT_EQ(LeaderTransferPolicy::FasterCandidate(input), raft::kNoNode);
+  EXPECT_EQ(LeaderTransferPolicy::FasterCandidates(input), Ids{});
   input.distance = milliseconds(1);
-  EXPECT_EQ(LeaderTransferPolicy::FasterCandidate(input), 2U) << "its links have degraded";
+  EXPECT_EQ(LeaderTransferPolicy::FasterCandidates(input), Ids{2}) << "its links have degraded";
 }
 
 TEST(SlowLeaderWithPriorities, TheDistanceIgnoresLaterDelays) {
@@ -234,7 +236,7 @@ TEST(PlacementCodec, DropsInvalidValues) {
   const Placement received = Decode(message);
   EXPECT_EQ(received.zone, "");
   EXPECT_EQ(received.priority, kMaxLeaderPriority);
-  EXPECT_EQ(received.EffectivePriority(), 0U);
+  EXPECT_EQ(received.fitness, Fitness::kUnknown);
 }
 
 }  // namespace

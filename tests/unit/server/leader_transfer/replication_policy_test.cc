@@ -141,6 +141,17 @@ TEST_F(ReplicationPolicyTest, AnUntriedVoterComesFirst) {
   EXPECT_EQ(decision_.successor, 2U);
 }
 
+TEST_F(ReplicationPolicyTest, AFullVoterIsTriedOnlyByALeaderThatFailedAtOnce) {
+  input_.followers[2].fitness = Fitness::kDiskFull;
+  input_.followers[3].fitness = Fitness::kGaveWay;
+  EXPECT_EQ(SecondsToGiveWay(), 5);
+  EXPECT_EQ(decision_.successor, 2U);
+  ++input_.term;
+  const auto later = [](int tick, Follower& follower) { follower.delivery.blocked = tick > 24; };
+  EXPECT_EQ(SecondsToGiveWay(later), 11);
+  EXPECT_EQ(decision_.successor, 3U);
+}
+
 TEST_F(ReplicationPolicyTest, AFaultOnEveryLinkCausesOneElectionAMinute) {
   input_.followers[2].fitness = input_.followers[3].fitness = Fitness::kGaveWay;
   EXPECT_EQ(SecondsToGiveWay(), 60);

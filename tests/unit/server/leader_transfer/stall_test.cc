@@ -45,9 +45,9 @@ class StalledLeader : public ::testing::Test {
   raft::NodeId Run(std::chrono::milliseconds time) {
     for (const raft::Time end = now + time; now < end; now += 250ms) {
       decision = policy.Decide(input, now);
-      if (decision.transfer_to != raft::kNoNode) break;
+      if (!decision.successors.empty()) return decision.successors.front();
     }
-    return decision.transfer_to;
+    return raft::kNoNode;
   }
 
   StalledLeaderPolicy policy;
