@@ -180,6 +180,10 @@ class Node:
         return f"{self.host}:{self.peer_port}"
 
     @property
+    def http_endpoint(self):
+        return f"{self.host}:{self.http_port}"
+
+    @property
     def etcd_address(self):
         return (self.host, self.etcd_port)
 

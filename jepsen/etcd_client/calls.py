@@ -150,5 +150,9 @@ class GrpcClient:
     def call(self, method: str, metadata: Mapping[str, str] | None = None, **fields: Any) -> Message:
         return self.start(method, metadata, **fields).result()
 
+    def probe(self) -> None:
+        """Provokes a reset if the server has lost the connection."""
+        self.connection.ping()
+
     def close(self) -> None:
         self.connection.socket.close()

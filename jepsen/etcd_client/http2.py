@@ -90,6 +90,9 @@ class Connection:
             self._end(stream, CANCEL)
             self._write(frame(RST_STREAM, 0, stream.id, struct.pack(">I", CANCEL)))
 
+    def ping(self) -> None:
+        self._write(frame(PING, 0, 0, bytes(8)))
+
     def wait(self, condition: Callable[[], object], timeout: float) -> None:
         """Handles frames until the condition holds. The connection stays usable after a TimeoutError."""
         deadline = time.monotonic() + timeout

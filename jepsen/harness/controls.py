@@ -57,6 +57,8 @@ RECIPES = {
     "expiry-stops": {"workload": "lock", "nemeses": "kill-leader", "simulated": True, "by": ["service"]},
     # In the workload's clients.
     "watcher-stays": {"workload": "watch", "nemeses": "isolate-leader", "hold": 14, "seconds": 24, "by": ["liveness"]},
+    "stream-restarts": {"workload": "watch", "nemeses": "none", "by": ["watch"]},
+    "stream-stalls": {"workload": "watch", "nemeses": "kill-leader", "by": ["liveness"]},
     "lock-barging": {"workload": "lock", "nemeses": "none", "by": ["fairness"]},
     "lock-unguarded": {"workload": "lock", "nemeses": "none", "by": ["fencing"]},
     "leader-ignores-loss": {"workload": "election", "nemeses": "none", "by": ["fencing"]},

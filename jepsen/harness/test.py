@@ -16,7 +16,7 @@ import net
 import simulated
 import situations
 from cluster import Cluster, ClusterError
-from harness import HarnessError, INTERRUPTED, crashes, fault_list, outcome, plan as plans, shape, terms, verification
+from harness import HarnessError, INTERRUPTED, crashes, fault_list, http_ports, outcome, plan as plans, shape, terms, verification
 from harness.all_features import rebuilds
 from harness.database import DatabaseCluster
 from harness.database_driver import DatabaseDriver
@@ -304,7 +304,8 @@ def _driver(plan, cluster, recording, header, tell):
     if plan.database:
         nodes = ",".join(f"{node.id}={node.endpoint}" for node in cluster)
         return DatabaseDriver(plan, plan.database, nodes, recording.path, recording.origin_us, header, tell)
-    return Driver(plan.register_part(), cluster.endpoints(), recording.path, recording.origin_us, header, tell, cluster.environment,
+    return Driver(plan.register_part(), cluster.endpoints(), recording.path, recording.origin_us, header, tell,
+                  cluster.environment | http_ports.environment(plan, cluster),
                   cluster.network.client_routes.values() if cluster.network else (),
                   cluster.workload_options() if plan.endpoints else _variety(plan))
 

@@ -27,7 +27,8 @@ class Sites:
         self._proxy = Proxy()
         cluster.at_stop.append(self._proxy.close)
         self._endpoints = {
-            node.id: [node.endpoint, *([node.etcd_endpoint] if node.etcd_port else [])] for node in cluster.all_nodes
+            node.id: [node.endpoint, node.http_endpoint, *([node.etcd_endpoint] if node.etcd_port else [])]
+            for node in cluster.all_nodes
         }
         regions = cluster.network.client_routes or {"A": "", "B": ""}
         self._relays = {site: self._open(site, routes) for site, routes in regions.items()}

@@ -41,6 +41,8 @@ EXPECTED = {
     "follower-stops-applying": ("no-read", "no-write"),
     "expiry-stops": ("no-expiry", "no-handover"),
     "watcher-stays": ("liveness",),
+    "stream-restarts": ("watch-repeat",),
+    "stream-stalls": ("liveness",),
     "lock-barging": ("fairness",),
     "lock-unguarded": ("fencing",),
     "leader-ignores-loss": ("fencing",),

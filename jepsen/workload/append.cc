@@ -12,13 +12,15 @@ awaitable<void> AppendOne(Worker& worker, std::string key) {
   const Change append = Change::Append(key, piece);
   const WriteOptions options = co_await worker.ChooseWrite(operation);
   if (worker.variety().Of(0.3)) {  // Only later operations show the effect of this form.
-    const auto blind = co_await worker.forms().Apply(append, options);
+    CallForms forms = worker.forms(operation);
+    const auto blind = co_await forms.Apply(append, options);
     if (!blind) co_return worker.Fail(std::move(operation), blind.error());
     co_return worker.Succeed(std::move(operation), *blind);
   }
   Transaction transaction;
   transaction.Then(Change::Get(key)).Then(append);
-  const auto reply = co_await worker.forms().Execute(transaction, options);
+  CallForms forms = worker.forms(operation);
+  const auto reply = co_await forms.Execute(transaction, options);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
   const ChangeResult& before = reply->results.at(0);
   operation["result"] = before.found ? Operation(before.value) : Operation(nullptr);

@@ -29,7 +29,8 @@ awaitable<void> ReadBank(Worker& worker, std::uint64_t opened, bool strong) {
   }
   options.timeout = worker.run().settings.timeout;
   const auto accounts = AllAccounts(worker);
-  const auto got = co_await worker.client().AsyncMultiGet(accounts, options, use_awaitable);
+  CallForms forms = strong ? worker.forms() : worker.forms(operation);
+  const auto got = co_await forms.MultiGet(accounts, options);
   if (!got) co_return worker.Fail(std::move(operation), got.error());
   // No transfer has made them, so the history could not explain that they were not there yet.
   if (got->certificate.applied_index < opened && operation.at("level") != "strong") {
@@ -65,7 +66,8 @@ awaitable<void> Transfer(Worker& worker) {
         .Then(Change::Increment(to, amount));
     operation["if_revision"] = got->revision;
     const WriteOptions options = co_await worker.ChooseWrite(operation);
-    const auto reply = co_await worker.forms().Execute(transaction, options);
+    CallForms forms = worker.forms(operation);
+    const auto reply = co_await forms.Execute(transaction, options);
     if (!reply) co_return worker.Fail(std::move(operation), reply.error());
     if (reply->succeeded) co_return worker.Succeed(std::move(operation), reply->write);
   }

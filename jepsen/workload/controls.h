@@ -10,6 +10,8 @@ namespace quorate::workload {
 enum class Bug : std::uint8_t {
   kNone,
   kWatcherStays,
+  kStreamRestarts,
+  kStreamStalls,
   kBarging,
   kUnguardedWrites,
   kUsurping,
@@ -26,6 +28,10 @@ struct Control {
 
 inline constexpr std::array kControls = {
     Control{"watcher-stays", "watch", Bug::kWatcherStays, "a watcher never leaves its node"},
+    Control{"stream-restarts", "watch", Bug::kStreamRestarts,
+            "an event stream resumes at its first position, and not at its last id"},
+    Control{"stream-stalls", "watch", Bug::kStreamStalls,
+            "an event stream delivers nothing after a leader change"},
     Control{"lock-barging", "lock", Bug::kBarging, "a client takes a free lock without queueing"},
     Control{"lock-unguarded", "lock", Bug::kUnguardedWrites,
             "a holder writes outside the lock's session"},

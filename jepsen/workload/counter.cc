@@ -10,7 +10,8 @@ awaitable<void> AddOne(Worker& worker, std::string key) {
   const Change add = Change::Increment(key, IncrementOf(key));
   operation["value"] = add.by;
   const WriteOptions options = co_await worker.ChooseWrite(operation);
-  const auto reply = co_await worker.forms().Apply(add, options);
+  CallForms forms = worker.forms(operation);
+  const auto reply = co_await forms.Apply(add, options);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
   operation["result"] = reply->number;
   worker.Succeed(std::move(operation), *reply);

@@ -45,7 +45,8 @@ class Expiry : public Workload {
     operation["ttl_us"] = std::chrono::microseconds(ttl).count();
     const WriteOptions options = co_await worker.ChooseWrite(operation);
     const Change put = Change::Put(key, key).Ttl(ttl);
-    const auto reply = co_await worker.forms().Apply(put, options);
+    CallForms forms = worker.forms(operation);
+    const auto reply = co_await forms.Apply(put, options);
     if (!reply) co_return worker.Fail(std::move(operation), reply.error());
     worker.Succeed(std::move(operation), *reply);
     keys_.push_back(std::move(key));

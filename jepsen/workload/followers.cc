@@ -1,9 +1,11 @@
 #include "jepsen/workload/followers.h"
 
 #include <algorithm>
+#include <functional>
 #include <optional>
 #include <utility>
 
+#include "jepsen/workload/http/event_stream.h"
 #include "jepsen/workload/padding.h"
 
 namespace quorate::workload {
@@ -11,6 +13,10 @@ namespace {
 
 // The library chooses each watcher's node, so there must be enough for every node to get one.
 constexpr int kFollowersOfEachKind = 5;
+// Streams at one node share their requests, which needs more streams than a small cluster has
+// nodes.
+constexpr int kStayingStreams = 3;
+constexpr int kRoamingStreams = 2;
 constexpr std::chrono::milliseconds kScanRetryDelay{200};
 constexpr std::chrono::milliseconds kCatchUpPollInterval{100};
 constexpr std::chrono::microseconds kCatchUpWait = std::chrono::seconds(12);  // the limit is 10 s
@@ -24,6 +30,8 @@ class Follower {
   }
 
   void StartWatch(std::uint64_t pinned_node) { Spawn(worker_.run(), Watch(pinned_node)); }
+
+  void StartStream(bool roams) { Spawn(worker_.run(), ReadStreams(roams)); }
 
   void StartMirror() {
     MirrorOptions options;
@@ -50,7 +58,15 @@ class Follower {
   }
 
  private:
+  void NamePort(Operation& operation) const {
+    if (stream_node_ == 0) return;
+    operation["node"] = stream_node_;
+    operation["port"] = "http";
+  }
+
   void RecordPage() {
+    NamePort(page_);
+    if (stream_node_ != 0) page_["stays"] = true;
     page_["value"] = recorded_;
     page_["result"] = std::exchange(changes_, Operation::array());
     worker_.SucceedAt(std::move(page_), received_);
@@ -73,6 +89,18 @@ class Follower {
     received_ = position();
   }
 
+  // Reads the range, and returns the position from which to watch.
+  awaitable<Token> Load() {
+    for (;;) {
+      const Token start = co_await ScanAndStartWatch(worker_, range_);
+      if (start) {
+        SkipTo(start.index);
+        co_return start;
+      }
+      co_await Pause(worker_.run(), kScanRetryDelay);
+    }
+  }
+
   // Only COMPACTED restarts the watch. After any other error the checker finds it stuck.
   awaitable<void> Watch(std::uint64_t pinned_node) {
     const std::function<bool(ChangePage&)> each = [this](const ChangePage& page) {
@@ -83,13 +111,7 @@ class Follower {
     WatchOptions options;
     options.node = pinned_node;
     for (;;) {
-      const Token start = co_await ScanAndStartWatch(worker_, range_);
-      if (!start) {
-        co_await Pause(worker_.run(), kScanRetryDelay);
-        continue;
-      }
-      SkipTo(start.index);
-      options.from = start;
+      options.from = co_await Load();
       Operation watch = worker_.Begin("watch", "");
       const auto end = co_await worker_.client().AsyncWatch(range_, each, options, use_awaitable);
       if (end || end.error().code == ErrorCode::kClosed) co_return;
@@ -98,11 +120,46 @@ class Follower {
     }
   }
 
+  // Each `follow` operation names one node.
+  void OnStreamNode(std::uint64_t node) {
+    if (node != stream_node_ && stream_node_ != 0) RecordPage();
+    stream_node_ = node;
+  }
+
+  // The position never goes back, so that the checker finds changes that arrive again.
+  void OnStreamPage(const ChangePage& page) {
+    if (worker_.run().settings.bug == Bug::kStreamStalls) {
+      if (first_term_ == 0) first_term_ = page.next.term;
+      stalled_ = stalled_ || page.next.term > first_term_;
+      if (stalled_) return;
+    }
+    AppendChanges(page.changes, changes_);
+    received_ = std::max(received_, page.next.index);
+  }
+
+  // Like Watch(), through the HTTP ports.
+  awaitable<void> ReadStreams(bool roams) {
+    http::EventStream stream(worker_, range_, roams,
+                             {.on_node = std::bind_front(&Follower::OnStreamNode, this),
+                              .on_page = std::bind_front(&Follower::OnStreamPage, this)});
+    for (;;) {
+      const Token start = co_await Load();
+      Operation watch = worker_.Begin("watch", "");
+      const Error error = co_await stream.Follow(start);
+      NamePort(watch);
+      worker_.Fail(std::move(watch), error);
+      if (error.code != ErrorCode::kCompacted) co_return;
+    }
+  }
+
   const Range range_;
   Operation page_;                          // the next `follow` operation
   Operation changes_ = Operation::array();  // after recorded_ and up to received_
   std::uint64_t recorded_ = 0;
   std::uint64_t received_ = 0;
+  std::uint64_t stream_node_ = 0;  // 0 for a watcher of the library
+  std::uint64_t first_term_ = 0;   // these two are for Bug::kStreamStalls
+  bool stalled_ = false;
   Worker worker_;
   std::optional<Mirror> mirror_;
 };
@@ -146,6 +203,11 @@ Followers::Followers(Run& run, const Range& range) : run_(run) {
   for (std::uint64_t i = 0; i < kFollowersOfEachKind; ++i) {
     add().StartWatch(settings.bug == Bug::kWatcherStays ? 1 + i % settings.endpoints.size() : 0);
     add().StartMirror();
+  }
+  if (!settings.http_ports.empty()) {
+    for (int i = 0; i < kStayingStreams + kRoamingStreams; ++i) {
+      add().StartStream(/*roams=*/i >= kStayingStreams);
+    }
   }
   Spawn(run, RecordPeriodically());
 }

@@ -1,5 +1,6 @@
 // Long-lived watchers, as applications have them: the library's Watch() and Mirror, each on one
-// client that gets only the starting endpoints. Their progress is recorded as `follow` operations.
+// client that gets only the starting endpoints, and readers of HTTP event streams. Their
+// progress is recorded as `follow` operations.
 #pragma once
 
 #include <chrono>

@@ -37,11 +37,13 @@ class IdempotentCounter : public Workload {
       operation["impatient"] = true;
       GiveUpEarly(worker.run().io, worker.variety(), options.timeout, first);
     }
-    auto best = co_await worker.client().AsyncIncrement(key, by, first, use_awaitable);
+    const Change add = Change::Increment(key, by);
+    CallForms forms = worker.forms(operation);
+    auto best = co_await forms.ApplyAlone(add, first);
     for (int attempt = 1; attempt < kAttempts; ++attempt) {
       if (best ? !worker.chance().Of(0.2) : !FirstCallMayApply(best.error())) break;
       // A rejected retry does not settle an earlier attempt.
-      auto reply = co_await worker.client().AsyncIncrement(key, by, options, use_awaitable);
+      auto reply = co_await forms.ApplyAlone(add, options);
       if (reply) best = std::move(reply);
     }
     if (!best) co_return worker.Fail(std::move(operation), best.error());

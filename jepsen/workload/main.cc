@@ -25,6 +25,7 @@ struct Arguments {
   std::string endpoints;
   std::vector<std::string> regions;
   std::string read = "strong,bounded:200ms,session,eventual";
+  std::string http_ports;
   std::string history;
   std::string control;
   std::string header = "{}";
@@ -116,6 +117,12 @@ void AddOptions(Syntax app, Arguments& arguments) {
   app.Option("--seed", settings.seed, "Seed the random choices").ShowDefault();
   app.Flag("--vary", settings.vary, "Let the seed choose the forms and options of calls");
   app.Flag("--impatient", settings.impatient, "With --vary, let some calls give up early");
+  app.Option("--http-ports", arguments.http_ports,
+             "Open event streams at these HTTP ports (NODE=IP:PORT,...)")
+      .Environment("QUORATE_WORKLOAD_HTTP_PORTS");
+  app.Flag("--http-calls", settings.http_calls,
+           "With --vary, send some reads and writes through --http-ports")
+      .Environment("QUORATE_WORKLOAD_HTTP_CALLS");
   app.Option("--origin-us", arguments.origin_us,
              "Set the test's start time in CLOCK_MONOTONIC microseconds (default: now)");
   app.Option("--header", arguments.header, "Add this JSON object to the history's header");
@@ -180,6 +187,14 @@ int Work(Arguments& arguments) {
       return kExitUsage;
     }
     settings.endpoints.push_back(address->ToString());
+  }
+  for (const auto& [node, text] : SplitRoutes(arguments.http_ports)) {
+    const auto address = ParseHostPort(text);
+    if (!address) {
+      std::cerr << "quorate-workload: --http-ports: " << address.error() << '\n';
+      return kExitUsage;
+    }
+    settings.http_ports.emplace(std::stoull(node), *address);
   }
   for (const std::string& map : arguments.regions) settings.regions.push_back(SplitRoutes(map));
   if (settings.endpoints.empty() || arguments.history.empty()) {

@@ -31,7 +31,8 @@ awaitable<void> Write(Worker& worker, std::string key, LastWritten& last, bool s
   WriteOptions options = co_await worker.ChooseWrite(operation);
   options.return_previous = swaps;
   const Change put = Change::Put(key, PadToSize(value, worker.run().settings.value_bytes));
-  const auto reply = co_await worker.forms().Apply(put, options);
+  CallForms forms = worker.forms(operation);
+  const auto reply = co_await forms.Apply(put, options);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
   if (swaps) {
     operation["f"] = "cas";
@@ -47,7 +48,8 @@ awaitable<void> Delete(Worker& worker, std::string key, LastWritten& last) {
   Operation operation = worker.Begin("delete", key);
   const WriteOptions options = co_await worker.ChooseWrite(operation);
   const Change change = Change::Delete(key);
-  const auto reply = co_await worker.forms().Apply(change, options);
+  CallForms forms = worker.forms(operation);
+  const auto reply = co_await forms.Apply(change, options);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
   LastWritten::Value written{{}, reply->revision, false};
   last.Note(key, std::move(written));
@@ -72,7 +74,8 @@ awaitable<void> CompareAndSet(Worker& worker, std::string key, LastWritten& last
     expect = WithValue{old_padded};
   }
   const WriteOptions options = co_await worker.ChooseWrite(operation);
-  const auto reply = co_await worker.forms().CompareAndSet(key, expect, padded, options);
+  CallForms forms = worker.forms(operation);
+  const auto reply = co_await forms.CompareAndSet(key, expect, padded, options);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
   LastWritten::Value written{value, reply->revision, true};
   last.Note(key, std::move(written));

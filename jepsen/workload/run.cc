@@ -38,7 +38,7 @@ class Crew {
         end_(io_),
         flush_(io_) {
     run_.habits = ChooseHabits(Variety(settings.vary, settings.seed), workload_->SharesClients(),
-                               settings.impatient);
+                               settings.impatient, settings.http_calls);
     const int sites = std::max(1, static_cast<int>(settings.regions.size()));
     for (int i = 0; i < settings.clients; ++i) {
       const bool shares = i / sites % run_.habits.workers_per_client != 0;

@@ -11,9 +11,14 @@ awaitable<void> Add(Worker& worker, std::string set) {
   operation["value"] = element;
   const WriteOptions options = co_await worker.ChooseWrite(operation);
   const Change put = Change::Put(set + '/' + std::to_string(element), "");
-  const auto reply = co_await worker.forms().Apply(put, options);
+  CallForms forms = worker.forms(operation);
+  const auto reply = co_await forms.Apply(put, options);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
   worker.Succeed(std::move(operation), *reply);
+}
+
+void AppendElements(const std::vector<Item>& items, const Range& range, Operation& elements) {
+  for (const Item& item : items) elements.push_back(std::stoull(item.key.substr(range.first.size())));
 }
 
 awaitable<void> ReadSet(Worker& worker, std::string set, bool strong) {
@@ -25,17 +30,22 @@ awaitable<void> ReadSet(Worker& worker, std::string set, bool strong) {
   } else {
     read = worker.ChooseRead(operation);
   }
-  ScanOptions options = ChooseScanOptions(worker.variety(), read, /*least_items=*/7);
-  options.keys_only = worker.variety().Of(0.3);
   const Range range = Range::Prefix(set + '/');
   Operation elements = Operation::array();
+  if (auto http = strong ? std::nullopt : worker.ChoosePort(operation)) {
+    const auto all = co_await http->Scan(range, read);
+    if (!all) co_return worker.Fail(std::move(operation), all.error());
+    AppendElements(all->items, range, elements);
+    operation["result"] = std::move(elements);
+    co_return worker.Succeed(std::move(operation), all->certificate);
+  }
+  ScanOptions options = ChooseScanOptions(worker.variety(), read, /*least_items=*/7);
+  options.keys_only = worker.variety().Of(0.3);
   auto page = co_await worker.client().AsyncScan(range, options, use_awaitable);
   const Certificate certificate = page ? page->certificate : Certificate{};
   for (;;) {
     if (!page) co_return worker.Fail(std::move(operation), page.error());
-    for (const Item& item : page->items) {
-      elements.push_back(std::stoull(item.key.substr(set.size() + 1)));
-    }
+    AppendElements(page->items, range, elements);
     if (!page->next) break;
     page = co_await worker.client().AsyncScanNext(page->next, options, use_awaitable);
   }

@@ -4,9 +4,11 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
+#include "client/common/address.h"
 #include "jepsen/workload/controls.h"
 #include "jepsen/workload/routes.h"
 #include "quorate/level.h"
@@ -38,6 +40,9 @@ struct Settings {
   std::uint64_t value_bytes = 0;  // values are padded to at most this size (padding.h)
   bool vary = false;              // the seed chooses the forms and options of calls (forms/)
   bool impatient = false;         // with `vary`: some calls give up early
+  // By node. Watchers also open event streams there.
+  std::map<std::uint64_t, HostPort> http_ports{};
+  bool http_calls = false;  // with `vary`: some reads and writes use these ports too
 
   // Whether the cluster has other users, so that its settings must not change.
   bool shares_cluster() const { return !prefix.empty(); }

@@ -30,7 +30,8 @@ awaitable<void> Write(Worker& worker, std::string key) {
     put.ttl = milliseconds(20 + worker.chance().Below(1'000));
     operation["ttl_us"] = std::chrono::microseconds(put.ttl).count();
   }
-  const auto reply = co_await worker.forms().Apply(put, options);
+  CallForms forms = worker.forms(operation);
+  const auto reply = co_await forms.Apply(put, options);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
   worker.Succeed(std::move(operation), *reply);
 }
@@ -39,7 +40,8 @@ awaitable<void> Delete(Worker& worker, std::string key) {
   Operation operation = worker.Begin("delete", key);
   const WriteOptions options = co_await worker.ChooseWrite(operation);
   const Change change = Change::Delete(key);
-  const auto reply = co_await worker.forms().Apply(change, options);
+  CallForms forms = worker.forms(operation);
+  const auto reply = co_await forms.Apply(change, options);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
   operation["result"] = reply->found ? 1 : 0;
   worker.Succeed(std::move(operation), *reply);

@@ -37,12 +37,13 @@ Operation ToJson(const Certificate& certificate) {
   return json;
 }
 
-Operation ToJson(const Error& error) {
+Operation ToJson(const Error& error, bool is_native) {
   Operation json = {{"code", ToString(error.code)},
                     {"class", ToString(error.error_class)},
                     {"detail", error.detail}};
-  // What was compared has an index: 0 says that the key was absent.
-  if (error.have != 0 || error.want != 0 || error.code == ErrorCode::kCompareFailed) {
+  // What was compared has an index: 0 says that the key was absent. HTTP does not report it.
+  const bool compared = is_native && error.code == ErrorCode::kCompareFailed;
+  if (error.have != 0 || error.want != 0 || compared) {
     json["have"] = error.have;
     json["want"] = error.want;
   }
@@ -116,6 +117,7 @@ void Worker::Succeed(Operation operation, const Certificate& certificate) {
   operation["returned"] = run_.recorder.Now();
   operation["type"] = "ok";
   operation["certificate"] = ToJson(certificate);
+  last_node_ = certificate.node;
   run_.recorder.End(operation);
 }
 
@@ -140,7 +142,7 @@ void Worker::Fail(Operation operation, const Error& error) {
   operation["returned"] = run_.recorder.Now();
   operation["type"] = unknown ? "info" : "fail";
   operation["attempts"] = error.attempts;
-  operation["error"] = ToJson(error);
+  operation["error"] = ToJson(error, !operation.contains("port"));
   run_.recorder.End(operation);
   if (unknown) process_ = run_.next_process++;
   const bool in_session = operation.value("session", std::uint64_t{0}) == link_->session.id();
@@ -199,14 +201,14 @@ ReadOptions Worker::ChooseRead(Operation& operation, std::optional<Level> strong
   return options;
 }
 
-awaitable<Result<GetReply>> Worker::Get(std::string key, ReadOptions options) {
-  if (variety_.Of(run_.habits.impatient_share)) {
+awaitable<Result<GetReply>> Worker::Get(std::string key, ReadOptions options, CallForms chosen) {
+  if (!chosen.uses_http() && variety_.Of(run_.habits.impatient_share)) {
     ReadOptions impatient = options;
     GiveUpEarly(run_.io, variety_, run_.settings.timeout / 10, impatient);
     auto got = co_await forms().Get(key, impatient);
     if (got) co_return got;
   }
-  co_return co_await forms().Get(key, options);
+  co_return co_await chosen.Get(key, options);
 }
 
 awaitable<void> Worker::Read(std::string key, Form form, std::optional<Level> strong) {
@@ -218,7 +220,8 @@ awaitable<void> Worker::Read(std::string key, Form form, std::optional<Level> st
   } else {
     options = ChooseRead(operation, strong);
   }
-  const auto got = co_await Get(key, options);
+  const CallForms chosen = strong && !strong->local ? forms() : forms(operation);
+  const auto got = co_await Get(key, options, chosen);
   if (!got) co_return Fail(std::move(operation), got.error());
   if (!got->found) {
     operation["result"] = nullptr;
@@ -256,6 +259,21 @@ awaitable<WriteOptions> Worker::ChooseWrite(Operation& operation) {
     GiveUpEarly(run_.io, variety_, settings.timeout, options);
   }
   co_return options;
+}
+
+std::optional<http::Calls> Worker::ChoosePort(Operation& operation) {
+  const Settings& settings = run_.settings;
+  if (operation.erase("port") > 0) operation.erase("node");  // of an earlier attempt
+  if (operation.contains("session") || !variety_.Of(run_.habits.http_share)) return std::nullopt;
+  // While members are being replaced, only a recent reply shows which nodes exist.
+  const std::uint64_t any =
+      settings.nodes.empty() ? last_node_ : settings.nodes[variety_.Below(settings.nodes.size())];
+  const std::uint64_t node = operation.value("node", any);
+  if (!settings.http_ports.contains(node)) return std::nullopt;
+  operation["node"] = node;
+  operation["port"] = "http";
+  return http::Calls(run_.http, {node, number_},
+                     {client(), variety_, settings.timeout, link_->session_guarantees});
 }
 
 awaitable<Session> Worker::OpenSession(std::chrono::milliseconds ttl) {

@@ -15,6 +15,7 @@
 #include "jepsen/workload/chance.h"
 #include "jepsen/workload/forms/calls.h"
 #include "jepsen/workload/forms/options.h"
+#include "jepsen/workload/http/calls.h"
 #include "jepsen/workload/recorder.h"
 #include "jepsen/workload/settings.h"
 #include "quorate/client.h"
@@ -32,6 +33,7 @@ struct Run {
   bool stopping = false;
   std::int64_t next_process = 0;
   Habits habits{};
+  http::Ports http{io, settings};
   // The prefix of idempotency keys. A cluster may remember those of an earlier test.
   std::string id = std::to_string(std::chrono::system_clock::now().time_since_epoch().count()) + "/";
   std::uint64_t idempotency_keys = 0;
@@ -54,10 +56,13 @@ class Worker {
   Worker(Run& run, int number, const Worker* partner = nullptr);
 
   Run& run() { return run_; }
+  int number() const { return number_; }
   Chance& chance() { return chance_; }
   Variety& variety() { return variety_; }
   Client& client() { return link_->client; }
   CallForms forms() { return {client(), variety_}; }
+  // The forms of the port that ChoosePort() selects.
+  CallForms forms(Operation& operation) { return {client(), variety_, ChoosePort(operation)}; }
   // The key with this name under the prefix of the run.
   std::string Key(const std::string& name) const { return run_.settings.prefix + name; }
 
@@ -91,6 +96,9 @@ class Worker {
   // impatient: they give up early, or ask only one node.
   awaitable<WriteOptions> ChooseWrite(Operation& operation);
 
+  // After ChooseRead() or ChooseWrite(), this sometimes pins the operation to a node's HTTP port.
+  std::optional<http::Calls> ChoosePort(Operation& operation);
+
   // Sessions and time.
 
   // The client's session, opened if need be; false: it cannot be opened now.
@@ -121,7 +129,7 @@ class Worker {
   // The timeout of the settings, which is also the client's default.
   std::chrono::milliseconds ChooseTimeout();
   // An impatient attempt may come first. Its late reply must not disturb the next one.
-  awaitable<Result<GetReply>> Get(std::string key, ReadOptions options);
+  awaitable<Result<GetReply>> Get(std::string key, ReadOptions options, CallForms chosen);
 
   Run& run_;
   const int number_;
@@ -129,6 +137,7 @@ class Worker {
   Variety variety_;
   const bool writes_in_session_;
   std::int64_t process_;
+  std::uint64_t last_node_ = 0;  // that answered
   std::function<void(const CallEvent&)> on_call_;
   std::shared_ptr<Link> link_;
   boost::asio::steady_timer timer_;

@@ -31,9 +31,9 @@ def message(kind, revision, **fields):
 
 def worker_with(*replies, reported=None, node=1):
     """Returns a worker whose calls receive these revisions or errors."""
-    driver = mock.MagicMock(plan=SimpleNamespace(control="", seed=1, read="strong", nemeses=[]))
+    driver = mock.MagicMock(plan=SimpleNamespace(control="", seed=1, read="strong", nemeses=[], old=""))
     worker = Worker(driver, [SimpleNamespace(id=node)], None, reported or Reported(), "test")
-    worker.connect = mock.Mock()
+    worker.connect = worker.gateway = mock.Mock()
     worker.connect().start().result.side_effect = [
         message("RangeResponse", one) if isinstance(one, int) else one for one in replies
     ]

@@ -7,7 +7,7 @@ if(NOT TARGET quorate-simulation)
 endif()
 
 # They only compute, and no result depends on real time.
-foreach(test allowances calls controls everyday links mistakes replay replies search settings situations stories summary unprivileged values world)
+foreach(test allowances calls controls everyday links mistakes ports replay replies search settings situations stories summary unprivileged values world)
   add_test(NAME whole_${test} COMMAND ${QUORATE_LOW_PRIORITY} ${Python3_EXECUTABLE} -u ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py -v)
   set_tests_properties(whole_${test} PROPERTIES TIMEOUT ${QUORATE_LOW_PRIORITY_TIMEOUT} COST 300 RESOURCE_LOCK whole ENVIRONMENT
     "QUORATE_BIN=${CMAKE_RUNTIME_OUTPUT_DIRECTORY};${QUORATE_BYTECODE};PYTHONPATH=${PROJECT_SOURCE_DIR}/jepsen")

@@ -100,6 +100,12 @@ bool ReadOnUnmet(JsonScanner& json, OnUnmet& on_unmet) {
   return OneOf(json, kNames, on_unmet, "wait, refuse or serve as \"on_unmet\"");
 }
 
+bool ReadPort(JsonScanner& json, Port& port) {
+  static constexpr std::array<std::pair<std::string_view, Port>, 3> kNames{
+      {{"http", Port::kHttp}, {"etcd", Port::kEtcd}, {"etcd-json", Port::kEtcdJson}}};
+  return OneOf(json, kNames, port, "http, etcd or etcd-json as \"port\"");
+}
+
 bool ReadBasis(JsonScanner& json, Basis& basis) {
   static constexpr std::array<std::pair<std::string_view, Basis>, 6> kNames{
       {{"anchor", Basis::kAnchor},
@@ -225,6 +231,10 @@ class Line {
         return ReadOnUnmet(json_, op.on_unmet);
       case Tag("node"):
         return Small(json_, op.node);
+      case Tag("stays"):
+        return json_.Bool(op.stays);
+      case Tag("port"):
+        return ReadPort(json_, op.port);
       case Tag("session"):
         return json_.Unsigned(op.session);
       case Tag("seq"):

@@ -102,6 +102,8 @@ struct Failure {
   std::uint64_t age_us = kAbsent;
 };
 
+enum class Port : std::uint8_t { kNative, kHttp, kEtcd, kEtcdJson };
+
 struct Operation {
   std::uint64_t number = 0;  // as in the file
   std::int64_t client = 0;
@@ -114,6 +116,8 @@ struct Operation {
   OnUnmet on_unmet = OnUnmet::kWait;
   bool local = false;  // the level is strong-local
   bool impatient = false;  // the client chose to give up early, so an error is no outage
+  Port port = Port::kNative;  // of `node`
+  bool stays = false;         // a watcher that waits at `node` even if that is silent
   bool has_result = false;
   // A cas that answered that it compared unequal: it took place, and changed nothing.
   bool compared_unequal = false;

@@ -11,6 +11,11 @@ std::string Called(const History& history, const Operation& op) {
   const std::uint32_t node = op.certificate.node != 0 ? op.certificate.node : op.node;
   const bool by_any_node = op.is_read() || op.function == Function::kWatch;
   if (by_any_node && node != 0) text += " on node " + std::to_string(node);
+  if (op.port != Port::kNative) {
+    constexpr const char* kPorts[] = {"", "HTTP port", "etcd port", "etcd JSON gateway"};
+    text += std::string(" through the ") + kPorts[static_cast<std::size_t>(op.port)] + " of node " +
+            std::to_string(op.node);
+  }
   return text;
 }
 

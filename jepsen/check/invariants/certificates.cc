@@ -97,7 +97,8 @@ class Certificates {
            " although its node is in term " + std::to_string(certificate.term));
     }
     if (!op.is_read() || op.on_unmet == OnUnmet::kServe) return;
-    if (op.node != 0 && certificate.node != 0 && op.node != certificate.node) {
+    const bool may_forward = op.port == Port::kHttp;
+    if (!may_forward && op.node != 0 && certificate.node != 0 && op.node != certificate.node) {
       says(" was sent to node " + std::to_string(op.node) + " but answered by node " +
            std::to_string(certificate.node));
     }

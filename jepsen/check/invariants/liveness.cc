@@ -5,8 +5,10 @@
 // A majority counts as healthy and reachable while no fault is active, and while other clients get
 // writes and strong reads served, unless `cut-clients` hits the watcher's site. A cut from the
 // leader alone counts too, because a watcher may need a strong read before it can continue.
+// A watcher that `stays` at a silent node depends on it, so that node must be healthy too.
 #include <algorithm>
 #include <cstdint>
+#include <map>
 #include <set>
 #include <string>
 #include <vector>
@@ -121,8 +123,24 @@ class Liveness {
            });
   }
 
+  // The last time at which a fault affected the node of a watcher that stays. Its stream may have
+  // broken and moved since then, so this must see each of its operations in order.
+  Time UpdateExcuse(const Operation& op) {
+    if (!op.stays) return 0;
+    Time& excused_until = excused_until_[op.client];
+    for (const Fault& fault : history_.faults) {
+      if (fault.at > op.returned || std::ranges::count(fault.nodes, op.node) == 0) continue;
+      Time until = std::min(fault.until, op.returned);
+      // TCP's backoff can prolong the silence of an open connection by as much again.
+      if (fault.name == "cut-clients") until = std::min(2 * until - fault.at, op.returned);
+      if (until >= op.invoked) excused_until = std::max(excused_until, until);
+    }
+    return excused_until;
+  }
+
   void CheckPosition(Position at) {
     const Operation& op = Op(at);
+    const Time excused_until = UpdateExcuse(op);
     const auto missing =
         std::partition_point(changes_.begin(), changes_.end(),
                              [&](const WatchedChange& one) { return one.index <= ShownIndex(op); });
@@ -130,8 +148,9 @@ class Liveness {
     const Operation& change = Op(missing->first);
     const Time lag = op.returned - change.returned;
     longest_lag_ = std::max(longest_lag_, lag);
-    if (lag <= kCatchUpLimit) return;
-    if (!WasHealthyLongEnough(op.client, change.returned, op.returned)) return;
+    const Time due_since = std::max(change.returned, excused_until);
+    if (op.returned - due_since <= kCatchUpLimit) return;
+    if (!WasHealthyLongEnough(op.client, due_since, op.returned)) return;
     if (!reported_.emplace(op.client, ShownIndex(op)).second) return;
     findings_.Violated(kLiveness, {at, missing->first}, [&] {
       return "the watcher of client " + std::to_string(op.client) + " was still at index " +
@@ -150,6 +169,7 @@ class Liveness {
   std::vector<const Fault*> cuts_;      // by start
   std::vector<Period> served_;
   std::set<std::pair<std::int64_t, std::uint64_t>> reported_;  // watchers and their positions
+  std::map<std::int64_t, Time> excused_until_;                 // by watcher
   Time longest_lag_ = 0;
 };
 

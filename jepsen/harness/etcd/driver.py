@@ -36,6 +36,7 @@ class EtcdDriver(ThreadDriver):
             for node in self._cluster:
 
                 def serves() -> bool:
+                    probe.close()
                     probe.node = node
                     return bool(probe.call(None, "Range", key="probe")) and probe.node is node
 

@@ -5,10 +5,13 @@ import math
 import time
 
 from etcd_client import GrpcError, Message, Stream
+from etcd_client.json_calls import JsonCalls
 from harness.etcd.worker import Worker, prefixed
+from harness.thread_driver import Json
 
 PROGRESS_INTERVAL = 0.3  # seconds between progress requests
 SILENCE_LIMIT = 4  # seconds without a message, after which the node is presumed dead
+REQUIRE_LEADER = {"hasleader": "true"}
 
 
 class Follower:
@@ -40,12 +43,13 @@ class Follower:
                     self.deliver([], self.position)
                 self.worker.move(disconnect=True)
 
+    def _create_request(self) -> Json:
+        return {**prefixed(self.prefix), "start_revision": self.position + 1, "progress_notify": True}
+
     def _follow(self) -> None:
         self.position = self.start_revision() - 1
-        stream = self.worker.connection().stream("Watch", {"hasleader": "true"})
-        stream.send(
-            create_request={**prefixed(self.prefix), "start_revision": self.position + 1, "progress_notify": True}
-        )
+        stream = self.worker.connection().stream("Watch", REQUIRE_LEADER)
+        stream.send(create_request=self._create_request())
         heard = asked = time.monotonic()
         end = heard + self._lifetime * self.worker.chance.uniform(0.1, 1.9)
         while (
@@ -59,7 +63,7 @@ class Follower:
             if self._receive(stream):
                 heard = time.monotonic()
 
-    def _receive(self, stream: Stream) -> bool:
+    def _receive(self, stream: Stream | JsonCalls) -> bool:
         try:
             message = stream.receive(PROGRESS_INTERVAL)
         except TimeoutError:

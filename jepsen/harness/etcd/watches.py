@@ -4,7 +4,7 @@ import math
 from collections.abc import Callable
 
 from etcd_client import Message
-from harness.etcd.follower import Follower
+from harness.etcd.follower import REQUIRE_LEADER, Follower
 from harness.etcd.mvcc.clients import Clients
 from harness.etcd.worker import Keys, Worker, Workload, items_of, prefixed
 from harness.thread_driver import Json
@@ -28,6 +28,8 @@ class Watcher(Follower):
         super().__init__(worker, PREFIX, lifetime)
         self._listed = self._reached = 0
         self._rewinds = lifetime < math.inf
+        self.last_change = 0  # the highest revision of an event
+        self.fields: Json = {"port": "etcd"}  # of each operation
 
     def list_keys(self) -> int:
         self._listed = list_all(self.worker)
@@ -44,28 +46,49 @@ class Watcher(Follower):
             for event in events
         ]
         self._reached = max(self._reached, through)
+        self.last_change = max([self.last_change, *(event.kv.mod_revision for event in events)])
         function = (
             "follow" if through == self._reached else "watch"
         )  # The liveness check must not take a rewind for a lag.
         self.worker.finish(
-            self.worker.begin(function, value=self.position),
+            self.worker.begin(function, value=self.position, **self.fields),
             result=changes,
             node=self.worker.node.id,
             certificate={"index": through},
         )
 
 
+class StayingWatcher(Watcher):
+    """It neither requests progress nor leaves a silent stream, because either could hide a stall."""
+
+    def __init__(self, worker: Worker, port: str) -> None:
+        super().__init__(worker, math.inf)
+        self.fields = {"port": port, "stays": True}
+
+    def _follow(self) -> None:
+        self.position = self.start_revision() - 1
+        connection = self.worker.connection() if self.fields["port"] == "etcd" else self.worker.gateway()
+        metadata = self.worker.chance.choice((None, REQUIRE_LEADER))
+        stream = connection.start("Watch", metadata, create_request=self._create_request())
+        while self.position and not self.worker.driver.stopping.is_set():
+            if not self._receive(stream):
+                connection.probe()
+
+
 class Watches(Workload):
     def __init__(self) -> None:
         self._keys = Keys(PREFIX, 20, 50)
         self._watchers: list[Watcher] = []
+        self._staying: list[StayingWatcher] = []
         self._mvcc = Clients()
 
     def start(self, new_worker: Callable[[str], Worker]) -> None:
         self._watchers = [
             Watcher(new_worker(f"watcher{number}"), lifetime) for number, lifetime in enumerate(LIFETIMES)
         ]
-        for watcher in self._watchers:
+        ports = () if self._watchers[0].worker.driver.plan.old else ("etcd", "etcd-json")
+        self._staying = [StayingWatcher(new_worker(f"staying-{port}"), port) for port in ports]
+        for watcher in (*self._watchers, *self._staying):
             watcher.worker.driver.spawn(watcher.run)
         self._mvcc.start(new_worker)
 
@@ -82,6 +105,9 @@ class Watches(Workload):
         worker.insist(list_all, worker)
         for watcher in self._watchers:
             watcher.await_position(worker, worker.highest_revision)
+        last_change = max(watcher.last_change for watcher in self._watchers)
+        for watcher in self._staying:
+            watcher.await_position(worker, last_change)
 
     def rows(self) -> list[Json]:
         return self._mvcc.rows()

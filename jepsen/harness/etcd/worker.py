@@ -1,14 +1,18 @@
 """One sequential client of the etcd port, and the interface of the workloads that direct it."""
 
 import contextlib
+import functools
 import itertools
 import random
 import ssl
 from collections.abc import Callable
+from pathlib import Path
 from typing import Any
 
 from cluster import Cluster, Node
 from etcd_client import GrpcClient, GrpcError, Message, prefix_end
+from etcd_client.json_calls import JsonCalls
+from harness.all_features.caller import tls_context
 from harness.etcd import forms, settings
 from harness.etcd.reported import Reported
 from harness.thread_driver import Json, ThreadDriver
@@ -20,6 +24,13 @@ NO_LEADER = "etcdserver: no leader"
 WITH_TOKEN = {"quorate-read": "strong"}  # Only the replies to calls with this metadata carry a session token.
 FINAL_ATTEMPTS = 100
 MOVE_PROBABILITY = 0.1  # of using another node for the next call, while calls succeed
+JSON_PROBABILITY = 0.2  # of using the JSON gateway until the next move
+
+
+@functools.cache
+def _http1_context(cluster_directory: Path) -> ssl.SSLContext:
+    """Unlike the context for gRPC, it does not offer HTTP/2."""
+    return tls_context(cluster_directory / "certs", "client")
 
 
 class Worker:
@@ -36,6 +47,8 @@ class Worker:
         self._client = next(driver.client_numbers)
         self._site = self._client  # stays when the client gets a new number
         self._connections: dict[int, GrpcClient] = {}
+        self._gateway: JsonCalls | None = None  # to `node`
+        self._uses_gateway = False
         self.node: Node = self.chance.choice(list(cluster))
 
     def connection(self) -> GrpcClient:
@@ -48,6 +61,14 @@ class Worker:
         """Opens another connection to `node`, with this flow control window. Raises OSError."""
         address = self._cluster.network.address_from(self._site, self.node.etcd_address)
         return GrpcClient(address, self._tls, self.driver.plan.timeout, window=window)
+
+    def gateway(self) -> JsonCalls:
+        """Returns the connection to the JSON gateway of `node`. Raises OSError."""
+        if not self._gateway:
+            address = self._cluster.network.address_from(self._site, self.node.etcd_address)
+            tls = _http1_context(self._cluster.directory) if self._tls else None
+            self._gateway = JsonCalls(address, tls, self.driver.plan.timeout)
+        return self._gateway
 
     def repeat(self, action: Callable[["Worker"], None], mean_pause: float) -> None:
         """Repeats the action in a new thread until the test ends, independently of --rate."""
@@ -62,9 +83,17 @@ class Worker:
     def move(self, disconnect: bool = False) -> None:
         if disconnect and self.node.id in self._connections:
             self._connections.pop(self.node.id).close()
+        self._close_gateway()
         self.node = self.chance.choice(list(self._cluster))
+        self._uses_gateway = not self.driver.plan.old and self.chance.random() < JSON_PROBABILITY
+
+    def _close_gateway(self) -> None:
+        if self._gateway:
+            self._gateway.close()
+        self._gateway = None
 
     def close(self) -> None:
+        self._close_gateway()
         while self._connections:
             self._connections.popitem()[1].close()
 
@@ -84,11 +113,11 @@ class Worker:
         if self.chance.random() < MOVE_PROBABILITY:
             self.move()
         if operation:
-            operation["node"] = self.node.id
+            operation |= {"node": self.node.id, "port": "etcd-json" if self._uses_gateway else "etcd"}
         self.status = 0
         sent, required = False, self.reported.required(self.node.id, method, metadata, fields)
         try:
-            connection, sent = self.connection(), True
+            connection, sent = self.gateway() if self._uses_gateway else self.connection(), True
             stream = connection.start(method, metadata, **fields)
             reply = stream.result()
         except GrpcError as error:

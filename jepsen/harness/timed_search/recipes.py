@@ -33,6 +33,8 @@ RECIPES = (
     Recipe("append counter", "isolate-leader blackhole-leader kill-leader pause-leader", rate=300),
     # What the client library tells its callers. Its recovery paths are many, so it has several recipes below.
     Recipe("library", "shaky-clients", nodes=3, time=32),
+    # Event streams and the library's watchers, across leader changes and restarts.
+    Recipe("watch", "isolate-leader kill-leader pause-one rolling-restart", nodes=3, rate=100),
     # Acknowledged writes must be on disk.
     Recipe("append set", "outage power-loss torn-write"),
     Recipe("register append", "swap-quorum", nodes=3, time=28),

@@ -57,17 +57,28 @@ CallForms::Call<GetReply> CallForms::Get(std::string key, ReadOptions options) {
   if (variety_.Of(0.2)) {
     std::vector<std::string> keys(1 + variety_.Below(3), key + "-absent");
     keys.at(variety_.Below(keys.size())) = key;
-    const auto reply = co_await client_.AsyncMultiGet(keys, options, use_awaitable);
+    const auto reply = co_await MultiGet(keys, options);
     co_return ReplyForKey(reply, key);
   }
   if (variety_.Of(0.25)) {
     const Range range = Range::Key(key);
+    if (http_) {
+      const auto all = co_await http_->Scan(range, options);
+      co_return ReplyForKey(all, key);
+    }
     ScanOptions scan = ChooseScanOptions(variety_, options, 1);
     scan.limit = variety_.Below(3);
     const auto page = co_await client_.AsyncScanAll(range, scan, use_awaitable);
     co_return ReplyForKey(page, key);
   }
+  if (http_) co_return co_await http_->Get(key, options);
   co_return co_await client_.AsyncGet(key, options, use_awaitable);
+}
+
+CallForms::Call<MultiGetReply> CallForms::MultiGet(std::vector<std::string> keys,
+                                                   ReadOptions options) {
+  if (http_) co_return co_await http_->MultiGet(keys, options);
+  co_return co_await client_.AsyncMultiGet(keys, options, use_awaitable);
 }
 
 CallForms::Call<WriteReply> CallForms::Apply(Change change, WriteOptions options) {
@@ -87,6 +98,7 @@ CallForms::Call<WriteReply> CallForms::Apply(Change change, WriteOptions options
 }
 
 CallForms::Call<WriteReply> CallForms::ApplyAlone(Change change, WriteOptions options) {
+  if (http_) co_return co_await http_->Apply(change, options);
   options.ttl = change.ttl;
   if (change.kind == Change::Kind::kPut) {
     co_return co_await client_.AsyncPut(change.key, change.value, options, use_awaitable);
@@ -107,8 +119,10 @@ CallForms::Call<WriteReply> CallForms::ApplyAlone(Change change, WriteOptions op
 
 CallForms::Call<WriteReply> CallForms::CompareAndSet(std::string key, Expectation expect,
                                                      std::string value, WriteOptions options) {
-  if (!variety_.Of(kInTransaction)) {
-    auto reply = co_await client_.AsyncCompareAndSet(key, expect, value, options, use_awaitable);
+  // An HTTP precondition cannot compare a value.
+  const bool needs_transaction = http_ && std::holds_alternative<WithValue>(expect);
+  if (!needs_transaction && !variety_.Of(kInTransaction)) {
+    auto reply = co_await CompareAndSetAlone(key, expect, value, options);
     if (!IsTooNew(reply)) co_return reply;
   }
   Transaction transaction;
@@ -118,6 +132,17 @@ CallForms::Call<WriteReply> CallForms::CompareAndSet(std::string key, Expectatio
   if (!reply) co_return tl::make_unexpected(reply.error());
   if (!reply->succeeded) co_return tl::make_unexpected(MismatchAt(reply->results.front().revision));
   co_return reply->write;
+}
+
+CallForms::Call<WriteReply> CallForms::CompareAndSetAlone(std::string key, Expectation expect,
+                                                          std::string value, WriteOptions options) {
+  if (!http_) {
+    co_return co_await client_.AsyncCompareAndSet(key, expect, value, options, use_awaitable);
+  }
+  const auto* at = std::get_if<AtRevision>(&expect);
+  const std::uint64_t revision = at != nullptr ? at->revision : 0;
+  const Change put = Change::Put(key, value);
+  co_return co_await http_->PutIfAt(revision, put, options);
 }
 
 CallForms::Call<TransactionReply> CallForms::Execute(Transaction transaction,
@@ -140,7 +165,9 @@ CallForms::Call<TransactionReply> CallForms::ExecuteRewritten(Transaction transa
   }
   if (inverted) Invert(transaction);
   Result<TransactionReply> reply;
-  if (variety_.Of(0.5)) {
+  if (http_) {
+    reply = co_await http_->Execute(transaction, options);
+  } else if (variety_.Of(0.5)) {
     const std::uint64_t depth = variety_.Below(3);
     const RangeTransaction nested = Nested(variety_, transaction, depth);
     const auto ranges = co_await client_.AsyncExecuteRange(nested, options, use_awaitable);

@@ -18,9 +18,11 @@ namespace quorate::workload {
 struct Habits {
   int workers_per_client = 1;
   double impatient_share = 0;  // of the calls
+  double http_share = 0;       // of the calls that the HTTP port offers
 };
 
-Habits ChooseHabits(Variety variety, bool may_share_clients, bool may_be_impatient);
+Habits ChooseHabits(Variety variety, bool may_share_clients, bool may_be_impatient,
+                    bool may_use_http);
 Options ChooseClientOptions(Variety& variety, const Habits& habits, std::uint64_t value_bytes);
 SessionOptions ChooseSessionOptions(Variety& variety);
 // The options of a scan with the same guarantees, in pages of at least `least_items`.

@@ -113,6 +113,8 @@ RECORDED = {
     "follower-stops-applying": ("Reads never recovered", "service:no-read"),
     "expiry-stops": ("A key never expired", "service:no-expiry service:no-handover"),
     "watcher-stays": ("A watcher fell behind", "liveness:"),
+    "stream-restarts": ("Watches delivered changes twice", "watch:watch-repeat"),
+    "stream-stalls": ("A watcher fell behind", "liveness:"),
     "lock-barging": ("A waiting client was overtaken", "fairness:"),
     "lock-unguarded": ("A former holder's write", "fencing:"),
     "leader-ignores-loss": ("A former holder's write", "fencing:"),

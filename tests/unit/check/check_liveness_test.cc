@@ -20,6 +20,14 @@ class Followed : public HistoryBuilder {
     return *this;
   }
   Followed& StuckAt(Time at) { return Position(at, 2, 2); }
+  // The reader of an event stream, which is always the same client.
+  Followed& StuckAtNode(int node, int from, int to) {
+    Line(R"({"op":)" + std::to_string(1000 + to) + R"(,"client":99,"f":"follow","type":"ok")" +
+         R"(,"port":"http","stays":true,"value":2,"result":[],"certificate":{"index":2},"node":)" +
+         std::to_string(node) + R"(,"invoked":)" + std::to_string(from * kOneSecond) +
+         R"(,"returned":)" + std::to_string(to * kOneSecond) + "}");
+    return *this;
+  }
   // A strong read is served in each of these seconds.
   Followed& Served(int first, int last) {
     for (int second = first; second <= last; ++second) {
@@ -77,6 +85,19 @@ TEST(Liveness, ACutExcusesNoLongTimeBeforeOrAfterIt) {
 TEST(Liveness, AStrandedWatcherIsFoundEvenIfAllClientsAreStranded) {
   ExpectValid(Followed().PartitionUntil(5).StuckAt(20 * kOneSecond));
   ExpectViolation(Followed().PartitionUntil(5).StuckAt(21 * kOneSecond), "liveness", "21.00 s");
+}
+
+TEST(Liveness, AStreamIsExcusedOnlyWhileAFaultAffectsItsNode) {
+  const auto cut = [] { return Followed().PartitionUntil(12).Served(1, 30); };
+  ExpectValid(cut().StuckAtNode(1, 0, 22));
+  ExpectViolation(cut().StuckAtNode(1, 0, 23), "liveness", "through the HTTP port of node 1");
+  ExpectViolation(cut().StuckAtNode(2, 0, 12), "liveness", "through the HTTP port of node 2");
+}
+
+TEST(Liveness, AStreamThatMovesHasTheLimitFromThen) {
+  const auto left = [] { return Followed().PartitionUntil(30).Served(1, 30).StuckAtNode(1, 0, 9); };
+  ExpectValid(left().StuckAtNode(2, 9, 19));
+  ExpectViolation(left().StuckAtNode(2, 9, 15).StuckAtNode(3, 15, 20), "liveness", "20.00 s after");
 }
 
 TEST(Liveness, APositionDoesNotCountWithoutItsChanges) {
