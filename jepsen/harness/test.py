@@ -286,7 +286,7 @@ def _watch(plan, cluster, events, recording, tell, features, proof):
 
 
 def _prove(plan, proof, recording, runner, health, tell):
-    """Ctrl-C ends the proof of service, and the history is judged all the same."""
+    """Ctrl-C ends the proof of service, and the history is judged all the same. The test cannot be valid then."""
     if not proof or not proof.is_possible or plan.interrupted:
         return []
     tell("checking that the cluster still serves ...")
@@ -295,7 +295,7 @@ def _prove(plan, proof, recording, runner, health, tell):
         return [proof.conclude(recording.now_us(), not runner.errors, rejected)]
     except KeyboardInterrupt:
         plan.interrupted = True
-        return []
+        return [outcome.row("service", "unknown", "the proof of service was interrupted")]
 
 
 def _driver(plan, cluster, recording, header, tell):

@@ -4,6 +4,7 @@ import unittest
 from unittest import mock
 
 from cluster import wait_until
+from harness import test
 from harness.health.checker import DECLINED, SECOND, Sample, WRITE
 from harness.plan import Plan
 from harness.proof import demands, rejections, run, watches
@@ -101,6 +102,14 @@ class Demands(unittest.TestCase):
 
     def test_an_unexplained_rejection_counts_after_a_recovery(self):
         self.assert_violated(self.prove(rejected=[(3, "it was frozen")]), "no-write", 1, "it was frozen")
+
+
+class Interruption(unittest.TestCase):
+    def test_an_interrupted_proof_is_unknown(self):
+        plan, proof = Plan("register"), mock.Mock(**{"conclude.side_effect": KeyboardInterrupt})
+        rows = test._prove(plan, proof, mock.Mock(), mock.Mock(faults=[]), None, mock.Mock())
+        self.assertEqual([(row["name"], row["valid"]) for row in rows], [("service", "unknown")])
+        self.assertTrue(plan.interrupted)
 
 
 class Streams(unittest.TestCase):
