@@ -45,6 +45,11 @@ std::vector<raft::NodeId> Handover::Successors(raft::Time now) const {
 
 bool Handover::Advance(raft::Time now) {
   const raft::Raft& core = replica_.core();
+  // A candidate that left would waste the votes that it has collected. The former leader's vote
+  // breaks the tie if two voters were told to campaign.
+  if (core.role() != raft::Role::kLeader) {
+    return core.role() == raft::Role::kCandidate || core.HandingOver(now);
+  }
   const std::vector<raft::NodeId> successors = Successors(now);
   if (successors.empty()) return false;
   const raft::NodeId target = core.transfer_to();

@@ -26,7 +26,7 @@ class Handover {
   // The connected voters that have a database, with the best first. Empty unless this node leads.
   std::vector<raft::NodeId> Successors(raft::Time now) const;
   // Starts a transfer, or turns to the next voter if one has failed. Call it repeatedly. Returns
-  // false if this node does not lead or has no successor.
+  // true while this node leads and has a successor, or takes part in the election that follows.
   bool Advance(raft::Time now);
 
  private:
