@@ -67,7 +67,7 @@ class StayingWatcher(Watcher):
 
     def _follow(self) -> None:
         self.position = self.start_revision() - 1
-        connection = self.worker.connection() if self.fields["port"] == "etcd" else self.worker.gateway()
+        connection = self.worker.caller(as_json=self.fields["port"] == "etcd-json")
         metadata = self.worker.chance.choice((None, REQUIRE_LEADER))
         stream = connection.start("Watch", metadata, create_request=self._create_request())
         while self.position and not self.worker.driver.stopping.is_set():

@@ -70,6 +70,9 @@ class Worker:
             self._gateway = JsonCalls(address, tls, self.driver.plan.timeout)
         return self._gateway
 
+    def caller(self, as_json: bool) -> GrpcClient | JsonCalls:
+        return self.gateway() if as_json else self.connection()
+
     def repeat(self, action: Callable[["Worker"], None], mean_pause: float) -> None:
         """Repeats the action in a new thread until the test ends, independently of --rate."""
 
@@ -117,7 +120,7 @@ class Worker:
         self.status = 0
         sent, required = False, self.reported.required(self.node.id, method, metadata, fields)
         try:
-            connection, sent = self.gateway() if self._uses_gateway else self.connection(), True
+            connection, sent = self.caller(self._uses_gateway), True
             stream = connection.start(method, metadata, **fields)
             reply = stream.result()
         except GrpcError as error:

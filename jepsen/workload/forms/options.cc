@@ -13,7 +13,7 @@ Habits ChooseHabits(Variety variety, bool may_share_clients, bool may_be_impatie
   // More workers would time out in the queue of an ordered session, if the nodes are distant.
   if (may_share_clients) habits.workers_per_client = variety.Among({1, 1, 2, 4});
   if (may_be_impatient) habits.impatient_share = variety.Among({0.0, 0.03, 0.08});
-  if (may_use_http) habits.http_share = variety.Among({0.0, 0.1, 0.3});
+  if (may_use_http) habits.http_share = variety.Among({0.0, 0.0, 0.25});
   return habits;
 }
 

@@ -16,7 +16,13 @@ constexpr milliseconds kProbeInterval{1'000};
 constexpr milliseconds kReconnectDelay{50};
 // A roaming reader sometimes stays away long enough for its changes to be compacted.
 constexpr std::uint64_t kLongestAbsenceMs = 2'000;
+constexpr std::uint64_t kFewRoamingEvents = 4;
 constexpr std::uint64_t kMostRoamingEvents = 300;
+
+// The first page has the most changes, so a short stream is the most likely to end inside a page.
+std::uint64_t ChooseEventCount(Chance& chance) {
+  return 1 + chance.Below(chance.Of(0.3) ? kFewRoamingEvents : kMostRoamingEvents);
+}
 
 // The others are final, such as 410 for changes that have been compacted.
 bool IsRetryable(int status) {
@@ -78,8 +84,8 @@ Request EventStream::NextRequest() {
 awaitable<void> EventStream::ReadStream() {
   event_ = {};
   page_ = {};
-  events_left_ = roams_ ? 1 + worker_.chance().Below(kMostRoamingEvents)
-                        : std::numeric_limits<std::uint64_t>::max();
+  events_left_ =
+      roams_ ? ChooseEventCount(worker_.chance()) : std::numeric_limits<std::uint64_t>::max();
   const Port port{node_, worker_.number()};
   const auto connection = co_await worker_.run().http.Connect(port, kConnectTimeout);
   if (!connection) co_return;
