@@ -17,7 +17,8 @@
 #include "client/proto/protobuf_log.h"
 #include "raft/injected_bugs.h"
 #include "src/server/config/command_line.h"
-#include "src/server/server.h"
+#include "src/server/config/descriptor_plan.h"
+#include "src/server/serve.h"
 #include "tests/controls/linked_bugs.h"
 
 namespace {
@@ -113,22 +114,16 @@ constexpr std::array kControls = {
     Named{"lost-wake-up", InjectedBug::kNone, "a release of memory does not wake the requests that wait for it", quorate::memory::InjectLostWakeUp},
 };
 
-int Serve(int argc, char** argv, const Named& named) {
-  CommandLine command_line = ParseCommandLine(argc, argv);
+// `own` are the arguments without --control. A restart of the process repeats all of them.
+int ServeWithBug(const Named& named, std::vector<char*> own, int argc, char** argv) {
+  const std::size_t files = RaiseFileLimit();
+  CommandLine command_line = ParseCommandLine(static_cast<int>(own.size()), own.data());
   if (!command_line.options) return command_line.exit_code;
   ServerOptions& options = *command_line.options;
   if (named.configure != nullptr) named.configure(options);
   const quorate::raft::ScopedInjectedBug injected(named.control);
   Logger log(options.log_format, options.log_level, options.id);
-  auto server = Server::Open(options, log);
-  if (!server) {
-    log.Flush();
-    std::fprintf(stderr, "quorated-controls: %s\n", server.error().message.c_str());
-    return EXIT_FAILURE;
-  }
-  const auto ended = (*server)->Run();
-  if (!ended) std::fprintf(stderr, "quorated-controls: %s\n", ended.error().message.c_str());
-  return ended ? EXIT_SUCCESS : EXIT_FAILURE;
+  return Serve(options, argc, argv, files, log);
 }
 
 }  // namespace
@@ -159,5 +154,5 @@ int main(int argc, char** argv) {
   }
   arguments.erase(flag, flag + 2);
   if (named->inject != nullptr) named->inject();
-  return Serve(static_cast<int>(arguments.size()), arguments.data(), *named);
+  return ServeWithBug(*named, arguments, argc, argv);
 }
