@@ -25,8 +25,11 @@ Operation ToJson(const Certificate& certificate) {
   Operation json = {{"node", certificate.node},
                     {"term", certificate.term},
                     {"index", certificate.applied_index},
-                    {"entry_term", certificate.entry_term},
-                    {"incarnation", incarnation}};
+                    {"entry_term", certificate.entry_term}};
+  // An HTTP reply has the incarnation only in its token, and the empty state has no token.
+  if (certificate.incarnation != 0 || certificate.applied_index != 0) {
+    json["incarnation"] = incarnation;
+  }
   if (certificate.age) json["age_us"] = certificate.age->count();
   json["lag"] = certificate.lag;
   json["basis"] = ToString(certificate.basis);
