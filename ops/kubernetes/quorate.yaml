@@ -36,8 +36,12 @@ metadata:
   name: quorate
 spec:
   serviceName: quorate
-  replicas: 3
+  replicas: 3  # the number of members. Do not remove it: the next apply would leave one pod
   podManagementPolicy: Parallel  # bootstrap requires all members to be running
+  # A rolling update would stop a pod while another is down. The manual evicts the pods, which obeys the disruption budget.
+  updateStrategy:
+    type: OnDelete
+    rollingUpdate: null  # clears the default of an existing StatefulSet
   selector:
     matchLabels: {app: quorate}
   template:

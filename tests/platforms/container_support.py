@@ -8,10 +8,10 @@ import sys
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 sys.path.insert(0, str(ROOT / "jepsen"))
 
-from cluster import BIN, free_ports, wait_until  # noqa: E402
+from cluster import BIN, wait_until  # noqa: E402
 from etcd_launcher import EtcdLauncher  # noqa: E402
 
-__all__ = ["BIN", "ROOT", "EtcdLauncher", "check", "find_programs", "free_ports", "run", "start", "wait_until"]
+__all__ = ["BIN", "ROOT", "EtcdLauncher", "check", "find_programs", "run", "start", "wait_until"]
 
 
 def run(*command, code=0, **options):
@@ -41,12 +41,15 @@ def check(condition, claim, detail=""):
 
 
 def find_programs(directory, packages):
-    """Returns the paths of the programs in {program: conda-forge package}. Missing ones are installed in `directory`."""
-    missing = [package for program, package in packages.items() if not shutil.which(program)]
-    if missing:
-        installer = shutil.which("micromamba") or shutil.which("conda")
-        if not installer:
-            sys.exit(f"This check needs {', '.join(packages)} on PATH, or micromamba to install them.")
-        print(f"installing from conda-forge: {' '.join(missing)}", flush=True)
-        run(installer, "create", "-y", "-q", "-p", directory, "--override-channels", "-c", "conda-forge", *missing)
-    return [shutil.which(program) or directory / "bin" / program for program in packages]
+    """Returns the paths of the programs in {program: conda-forge package}.
+
+    If one is not on PATH, all are installed in `directory`, so that their versions match."""
+    if all(map(shutil.which, packages)):
+        return [shutil.which(program) for program in packages]
+    installer = shutil.which("micromamba") or shutil.which("conda")
+    if not installer:
+        sys.exit(f"This check needs {', '.join(packages)} on PATH, or micromamba to install them.")
+    names = sorted(set(packages.values()))
+    print(f"installing from conda-forge: {' '.join(names)}", flush=True)
+    run(installer, "create", "-y", "-q", "-p", directory, "--override-channels", "-c", "conda-forge", *names)
+    return [directory / "bin" / program for program in packages]
