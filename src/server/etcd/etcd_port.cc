@@ -82,7 +82,7 @@ storage::Status EtcdPort::Start(std::unique_ptr<Listener> listener,
                                 const Options& client_options, http_api::AccessRules access_rules,
                                 std::size_t max_clients) {
   // The port has no other use, so an address that other machines can reach is meant for them.
-  access_rules.allow_remote = !listener->bound().address().is_loopback();
+  access_rules.allow_remote = !listener->IsLoopbackOnly();
   access_rules.host_names.insert(http_api::NormalizeHostName(options_.address.host));
   access_rules.host_names.insert(http_api::NormalizeHostName(options_.advertised.address.host));
   const TransportSecurity& security = own_security.enabled() ? own_security : member_security;

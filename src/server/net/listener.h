@@ -1,9 +1,10 @@
-// A listening socket.
+// Listens on one port, with a socket for each of its local addresses.
 #pragma once
 
 #include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <functional>
+#include <list>
 #include <memory>
 #include <string>
 #include <utility>
@@ -18,9 +19,10 @@ class Listener {
  public:
   using Accepted = std::function<void(boost::asio::ip::tcp::socket)>;
 
-  // Takes the address without accepting anything yet. kLocked: the port is in use. kIo: the name or
-  // the address is not there, which may change, as while a machine starts. `what` names the address
-  // for people, e.g. "--client-addr".
+  // Binds every address of the host that belongs to this machine, without accepting anything yet.
+  // `[::]` stands for all addresses of both families. Fails with kLocked if the port is in use, and
+  // with kIo if the name or the address is missing, which may change while a machine starts. `what`
+  // names the address in errors, e.g. "--client-addr".
   static storage::Result<std::unique_ptr<Listener>> Bind(boost::asio::io_context& io,
                                                          const HostPort& address,
                                                          const std::string& what);
@@ -37,19 +39,29 @@ class Listener {
   // one Resume() must follow after `accepted` has returned.
   void Pause() { paused_ = true; }
   void Resume();
-  // What was taken: of a name, the first address that it stands for on this machine.
-  const boost::asio::ip::tcp::endpoint& bound() const { return bound_; }
+  // One of the bound addresses, at which this machine reaches the port.
+  const boost::asio::ip::tcp::endpoint& bound() const { return sockets_.front().endpoint; }
+  // All bound addresses, separated by commas.
+  std::string DescribeBound() const;
+  // True if no other machine can connect.
+  bool IsLoopbackOnly() const;
 
  private:
-  Listener(boost::asio::io_context& io, const boost::asio::ip::tcp::endpoint& endpoint)
-      : acceptor_(io), retry_(io), bound_(endpoint) {}
-  void AcceptNext();
-  void AcceptWaiting();
-  void Admit(boost::asio::ip::tcp::socket socket);
+  struct Socket {
+    boost::asio::ip::tcp::endpoint endpoint;
+    boost::asio::ip::tcp::acceptor acceptor;
+    boost::asio::steady_timer retry;
+    bool waiting = false;  // for a connection or for `retry`
+  };
 
-  boost::asio::ip::tcp::acceptor acceptor_;
-  boost::asio::steady_timer retry_;
-  const boost::asio::ip::tcp::endpoint bound_;
+  Listener() = default;
+  boost::system::error_code AddSocket(boost::asio::io_context& io,
+                                      const boost::asio::ip::tcp::endpoint& endpoint);
+  void AwaitConnection(Socket& socket);
+  void AcceptWaiting(Socket& socket);
+  void Admit(boost::asio::ip::tcp::socket socket, boost::asio::ip::tcp protocol);
+
+  std::list<Socket> sockets_;  // never empty after Bind()
   Accepted accepted_;
   bool paused_ = false;
   std::size_t descriptor_limit_ = SIZE_MAX;

@@ -14,16 +14,17 @@ void WarnIfNameIsLoopback(const HostPort& address, const std::string& flag,
   boost::system::error_code not_numeric;
   boost::asio::ip::make_address(address.host, not_numeric);
   const bool intended = !not_numeric || address.host.find("localhost") != std::string::npos;
-  if (intended || !listener.bound().address().is_loopback()) return;
-  std::string instead = fmt::format("{} 0.0.0.0:{}", flag, address.port);
+  if (intended || !listener.IsLoopbackOnly()) return;
+  std::string instead = fmt::format("{} [::]:{}", flag, address.port);
   if (flag == "--client-addr") instead += " --advertise-client-addr " + address.ToString();
   log.Warn(
       "address is unreachable from other machines: its host name resolves to a loopback address "
       "here",
       {{"flag", flag},
        {"address", address.ToString()},
-       {"bound", ToText(listener.bound())},
-       {"way_out", "listen with " + instead + ", or correct the name in /etc/hosts"}});
+       {"bound", listener.DescribeBound()},
+       {"way_out", "unless a proxy on this machine forwards to it, listen with " + instead +
+                       ", or correct the name in /etc/hosts"}});
 }
 
 }  // namespace
@@ -53,16 +54,16 @@ storage::Result<Listeners> BindListeners(const ServerOptions& options,
   listeners.http->SetDescriptorLimit(options.http_descriptors);
   if (listeners.etcd) listeners.etcd->SetDescriptorLimit(options.client_descriptors);
   const auto reachable = [](const auto& listener) {
-    return listener != nullptr && !listener->bound().address().is_loopback();
+    return listener != nullptr && !listener->IsLoopbackOnly();
   };
   const bool to_clients =
       reachable(listeners.client) || (options.http_api && reachable(listeners.http));
   listeners.exposure =
       std::max(ExposureOf(security.options(), reachable(listeners.peer), to_clients),
                ExposureOf(options.etcd_port_tls(), /*to_peers=*/false, reachable(listeners.etcd)));
-  log.Info("listening", {{"peers", ToText(listeners.peer->bound())},
-                         {"clients", ToText(listeners.client->bound())},
-                         {"http", ToText(listeners.http->bound())}});
+  log.Info("listening", {{"peers", listeners.peer->DescribeBound()},
+                         {"clients", listeners.client->DescribeBound()},
+                         {"http", listeners.http->DescribeBound()}});
   return listeners;
 }
 

@@ -174,8 +174,8 @@ TEST(OwnName, ThatIsALoopbackAddressIsLoggedWithTheWayOut) {
   ASSERT_TRUE(Server::Open(options, log));
   const std::string port = std::to_string(options.peer_address.port);
   EXPECT_NE(logged.str().find("peers=127.0.0.1:" + port), std::string::npos) << logged.str();
-  EXPECT_NE(logged.str().find("--peer-addr 0.0.0.0:" + port), std::string::npos) << logged.str();
-  EXPECT_EQ(logged.str().find("--client-addr 0.0.0.0"), std::string::npos)
+  EXPECT_NE(logged.str().find("--peer-addr [::]:" + port), std::string::npos) << logged.str();
+  EXPECT_EQ(logged.str().find("--client-addr [::]"), std::string::npos)
       << "an address in numbers is meant as it is";
 }
 
