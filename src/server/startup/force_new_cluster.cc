@@ -1,5 +1,6 @@
 #include "src/server/startup/force_new_cluster.h"
 
+#include <algorithm>
 #include <boost/asio/ip/tcp.hpp>
 #include <chrono>
 #include <string>
@@ -22,6 +23,8 @@ using storage::Survivor;
 
 // The operator confirms by typing at least this many digits of the directory's UUID.
 constexpr std::size_t kConfirmationDigits = 8;
+// For resolving or dialling a member that should be down, so it usually passes in full.
+constexpr std::chrono::seconds kProbeTimeout{1};
 
 bool MatchesUuid(const std::string& given, const std::string& uuid) {
   return given.size() >= kConfirmationDigits && uuid.starts_with(given);
@@ -31,7 +34,7 @@ bool MatchesUuid(const std::string& given, const std::string& uuid) {
 // taken to be a proxy without a backend.
 bool HasListener(const HostPort& address) {
   boost::asio::io_context io;
-  auto connected = DialAndWait(io, address, std::chrono::seconds(1));
+  auto connected = DialAndWait(io, address, kProbeTimeout);
   if (!connected) return false;
   boost::asio::ip::tcp::iostream stream(*std::move(connected));
   stream.expires_after(std::chrono::milliseconds(500));
@@ -44,7 +47,7 @@ Validation<storage::Error> ValidateOtherMembersAreDown(const Survivor& survivor,
   const raft::Configuration& members = survivor.configuration();
   for (const auto& [id, addresses] : BuildPeerRoutes({members, members}, options)) {
     for (const HostPort& address : addresses) {
-      if (!HasListener(address)) continue;
+      if (std::ranges::none_of(LookUpAndWait(address, kProbeTimeout), HasListener)) continue;
       return Fail(
           ErrorCode::kInvalid,
           fmt::format(

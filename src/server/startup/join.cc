@@ -7,6 +7,7 @@
 #include <future>
 #include <string>
 #include <thread>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -94,12 +95,27 @@ class JoinConnection {
   std::string failure_ = "no response within 2 s";
 };
 
+// One address of an entry of --join.
+struct JoinTarget {
+  HostPort entry;
+  HostPort address;
+
+  std::string ToString() const {
+    return entry.ToString() + (entry == address ? "" : " (" + address.host + ")");
+  }
+};
+
+struct JoinAnswer {
+  JoinTarget target;
+  storage::Result<peer::PeerHelloReply> reply;
+};
+
 // Fails with kIo if there is no reply, and with kInvalid if the reply is not a join reply.
-storage::Result<peer::PeerHelloReply> RequestJoin(const HostPort& node, raft::NodeId id,
+storage::Result<peer::PeerHelloReply> RequestJoin(const JoinTarget& node, raft::NodeId id,
                                                   const TransportSecurity& security,
                                                   bool plaintext = false) {
   JoinConnection connection(security, plaintext);
-  connection.Send(node, EncodeJoinRequest(id));
+  connection.Send(node.address, EncodeJoinRequest(id));
   if (connection.peer_is_plaintext() && security.may_dial_plaintext())
     return RequestJoin(node, id, security, true);
   wire::Frame frame;
@@ -120,37 +136,65 @@ storage::Result<peer::PeerHelloReply> RequestJoin(const HostPort& node, raft::No
           " does not support --join: it is a client address, or the node runs an older release");
 }
 
-// Asks all nodes once, in parallel. Returns nullopt, and sets `reason`, if none admits this node
-// yet.
+// Calls `function` for all items at once, and returns the results in their order.
+template <typename Item, typename Function>
+auto MapInParallel(const std::vector<Item>& items, const Function& function) {
+  using Result = std::invoke_result_t<Function, const Item&>;
+  std::vector<std::future<Result>> futures;
+  futures.reserve(items.size());
+  for (const Item& item : items) futures.push_back(std::async(std::launch::async, function, item));
+  std::vector<Result> results;
+  results.reserve(items.size());
+  for (auto& future : futures) results.push_back(future.get());
+  return results;
+}
+
+// Asks every address of every entry, because a name may also list nodes that accept a connection
+// but cannot answer, such as this one.
+std::vector<JoinAnswer> CollectJoinAnswers(const ServerOptions& options,
+                                           const TransportSecurity& security) {
+  const auto ask_entry = [&](const HostPort& entry) {
+    return MapInParallel(LookUpAndWait(entry, kJoinReplyTimeout), [&](const HostPort& address) {
+      const JoinTarget target{entry, address};
+      return JoinAnswer{target, RequestJoin(target, options.id, security)};
+    });
+  };
+  std::vector<JoinAnswer> answers;
+  for (const auto& of_entry : MapInParallel(options.join, ask_entry)) {
+    answers.insert(answers.end(), of_entry.begin(), of_entry.end());
+  }
+  return answers;
+}
+
+// A name that lists both clusters may have an outdated record, so that failure is temporary.
+tl::unexpected<storage::Error> TwoClustersError(const JoinAnswer& one, const JoinAnswer& other) {
+  const bool one_name = one.target.entry == other.target.entry;
+  return storage::Fail(
+      one_name ? storage::ErrorCode::kIo : storage::ErrorCode::kMismatch,
+      fmt::format("--join lists nodes of two clusters: {} belongs to {}, and {} to {}",
+                  one.target.ToString(), storage::Hex(one.reply->cluster_id()),
+                  other.target.ToString(), storage::Hex(other.reply->cluster_id())));
+}
+
+// Asks all nodes once. Returns nullopt, and sets `reason`, if none admits this node yet.
 storage::Result<std::optional<JoinInfo>> RequestJoinFromAll(const ServerOptions& options,
                                                             const TransportSecurity& security,
                                                             JoinResponder& responder,
                                                             std::string& reason) {
   std::optional<JoinInfo> join_info;
-  std::pair<std::string, std::uint64_t> first;  // the first responder and its cluster ID
-  std::vector<std::future<storage::Result<peer::PeerHelloReply>>> replies;
-  replies.reserve(options.join.size());
-  for (const HostPort& node : options.join) {
-    replies.push_back(std::async(std::launch::async, [&node, &options, &security] {
-      return RequestJoin(node, options.id, security);
-    }));
-  }
-  for (std::size_t i = 0; i < replies.size(); ++i) {
-    const HostPort& node = options.join[i];
-    const auto reply = replies[i].get();
+  const JoinAnswer* previous = nullptr;  // the last one with a reply
+  for (const JoinAnswer& answer : CollectJoinAnswers(options, security)) {
+    const auto& reply = answer.reply;
     if (!reply) {
-      if (first.first.empty())
-        reason = reply.error().message;  // a responder's reason is more useful
+      // A responder's reason is the most useful, and silence says the least.
+      const bool silent = reply.error().code == storage::ErrorCode::kIo;
+      if (previous == nullptr && (reason.empty() || !silent)) reason = reply.error().message;
       continue;
     }
-    if (first.first.empty()) first = {node.ToString(), reply->cluster_id()};
-    if (first.second != reply->cluster_id()) {
-      return storage::Fail(
-          storage::ErrorCode::kMismatch,
-          fmt::format("--join lists nodes of two clusters: {} belongs to {}, and {} to {}",
-                      first.first, storage::Hex(first.second), node.ToString(),
-                      storage::Hex(reply->cluster_id())));
+    if (previous != nullptr && previous->reply->cluster_id() != reply->cluster_id()) {
+      return TwoClustersError(*previous, answer);
     }
+    previous = &answer;
     responder.SetCluster(reply->cluster_id());
     if (reply->refusal() == peer::NONE) {
       join_info = {.cluster_id = reply->cluster_id(), .origin = reply->origin()};

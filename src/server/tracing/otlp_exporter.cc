@@ -108,7 +108,7 @@ void OtlpExporter::Sweep(raft::Time now) {
   const auto done = [this](const auto& response, const auto& reason) {
     OnResponse(response, reason);
   };
-  dialer_.Dial({url_.address, kCollectorTimeout},
+  dialer_.Dial({url_.address, kCollectorTimeout, failures_},
                [this, body, done](const std::string& failure, Dialer::Socket socket) {
                  if (!failure.empty()) return OnResponse({}, failure);
                  std::make_shared<Exchange>(io_, url_, *body, done)->Start(std::move(socket));
@@ -118,6 +118,7 @@ void OtlpExporter::Sweep(raft::Time now) {
 void OtlpExporter::OnResponse(const SpanQueue::Response& response, const std::string& reason) {
   request_in_flight_ = false;
   const bool accepted = queue_.OnResponse(response, BootTime());
+  if (!accepted) ++failures_;
   if (std::exchange(last_accepted_, accepted) == accepted) return;
   const std::string url = "http://" + url_.address.ToString() + url_.path;
   if (accepted) {

@@ -41,6 +41,9 @@ class OtlpExporter {
   const Logger& log_;
   SpanQueue queue_;
   Dialer dialer_;
+  // Each failure moves on to another address of the collector's name. A success does not reset it,
+  // so the next export starts at the address that worked.
+  std::size_t failures_ = 0;
   bool request_in_flight_ = false;
   std::optional<bool> last_accepted_;  // the last result, so that only changes are logged
 };
