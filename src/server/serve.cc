@@ -56,8 +56,8 @@ void PrintBanner(const std::string& banner, LogFormat format, const Logger& log)
 int Serve(ServerOptions options, int argc, char** argv, std::size_t files, Logger& log) {
   if (!options.log_file.empty()) {
     if (const auto why = log.WriteTo(options.log_file)) {
-      std::fprintf(stderr, "quorated: --log-file: %s\n", why->c_str());
-      return EXIT_FAILURE;
+      std::fprintf(stderr, "quorated: --log-file: %s\n", why->message.c_str());
+      return ExitCodeOfFailure(why->code);
     }
   }
   options.restart = [&](const std::string& why) { RestartProcess(argv, why, log); };

@@ -33,7 +33,7 @@ void ConfigReloader::ReopenLogFile() {
   const auto error = deps_.log.WriteTo(deps_.options.log_file, kMaxLoopDelay);
   if (error)
     deps_.log.Error("SIGHUP: cannot reopen the log file, keeping the old one",
-                    {{"reason", *error}});
+                    {{"reason", error->message}});
 }
 
 // Reading the file may block, so a worker does it.

@@ -20,6 +20,10 @@ constexpr std::size_t kShortestTlsLookalike =
     0x01 << 16 | tls::kHandshakePrefix[1] << 8 | tls::kHandshakePrefix[0];
 static_assert(kShortestTlsLookalike > wire::kMaxHeaderBytes + wire::kFrameHeaderBytes);
 
+// Makes a supervisor start the node again. During a renewal, files may be missing, incomplete or
+// mismatched. A certificate or a CA may be outside its dates only because the clock is not set yet.
+constexpr storage::ErrorCode kMayBeRenewed = storage::ErrorCode::kIo;
+
 }  // namespace
 
 bool IsTlsHandshake(std::size_t length) {
@@ -34,7 +38,7 @@ storage::Result<TransportSecurity> TransportSecurity::Open(const TlsOptions& opt
   security.options_.trusts_network = options.trusts_network;
   if (!options.enabled()) return security;
   auto credentials = tls::ReloadableCredentials::Open(options.files);
-  if (!credentials) return storage::Fail(storage::ErrorCode::kInvalid, credentials.error());
+  if (!credentials) return storage::Fail(kMayBeRenewed, credentials.error());
   security.options_ = options;
   security.credentials_ = *credentials;
   if (options.files.external) return security;
@@ -48,9 +52,8 @@ storage::Result<TransportSecurity> TransportSecurity::Open(const TlsOptions& opt
                     options.files.certificate, id, identity ? identity->ToString() : "no member"));
   }
   if (const auto valid = (*credentials)->Get()->ValidateForMember(*identity); !valid) {
-    return storage::Fail(
-        storage::ErrorCode::kInvalid,
-        fmt::format("{}: the certificate {}", options.files.certificate, valid.error()));
+    return storage::Fail(kMayBeRenewed, fmt::format("{}: the certificate {}",
+                                                    options.files.certificate, valid.error()));
   }
   security.identity_ = *identity;
   return security;

@@ -10,6 +10,7 @@
 #include <optional>
 #include <string>
 
+#include "base/result.h"
 #include "client/common/mutex.h"
 
 namespace quorate::server {
@@ -20,8 +21,10 @@ class LogOutput final : public spdlog::sinks::sink, public std::enable_shared_fr
   LogOutput();
 
   // Opens `file` on another thread, and then writes there. Returns the reason if that has not
-  // succeeded within `patience`. A late success still takes effect.
-  std::optional<std::string> SwitchTo(const std::string& file, std::chrono::milliseconds patience);
+  // succeeded within `patience`. A late success still takes effect. The code is kInvalid if
+  // the path is wrong, and kIo if another attempt may succeed.
+  std::optional<storage::Error> SwitchTo(const std::string& file,
+                                         std::chrono::milliseconds patience);
   // The lines that were written, or whose write has failed.
   std::uint64_t finished_lines() const { return finished_lines_; }
 
@@ -32,7 +35,7 @@ class LogOutput final : public spdlog::sinks::sink, public std::enable_shared_fr
   void set_formatter(std::unique_ptr<spdlog::formatter> /*formatter*/) override {}
 
  private:
-  std::optional<std::string> Open(const std::string& file);
+  std::optional<storage::Error> Open(const std::string& file);
   void SetTarget(spdlog::sink_ptr target);
 
   Mutex mutex_;  // never held during I/O

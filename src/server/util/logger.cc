@@ -85,7 +85,7 @@ Logger::~Logger() {
   logger_.reset();
 }
 
-std::optional<std::string> Logger::WriteTo(const std::string& file,
+std::optional<storage::Error> Logger::WriteTo(const std::string& file,
                                            std::chrono::milliseconds patience) {
   return output_->SwitchTo(file, patience);
 }

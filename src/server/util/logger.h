@@ -16,6 +16,7 @@
 #include <string_view>
 #include <variant>
 
+#include "base/result.h"
 #include "raft/types.h"
 
 namespace spdlog::details {
@@ -68,7 +69,7 @@ class Logger {
   void SetFormat(LogFormat format) { format_.store(format, std::memory_order_relaxed); }
   // Instead of stderr. Opens the file anew each time, for whoever has moved it away. Returns why it
   // cannot within `patience`: then all stays as it was.
-  std::optional<std::string> WriteTo(const std::string& file,
+  std::optional<storage::Error> WriteTo(const std::string& file,
                                      std::chrono::milliseconds patience = std::chrono::seconds(30));
   // The last lines written, some hundreds.
   std::string Recent() const;
