@@ -38,6 +38,16 @@ bool ReceivesSnapshot(const NodeStatus* status) {
          (status->snapshot->bytes_per_second > 0 || status->snapshot->verifying);
 }
 
+// An uncertain stranger may be the member itself, restarted under a name that is still outdated.
+std::string AdviceForStranger(bool certain) {
+  return std::string(
+             "read the log of that process. Stop it if it runs on a copy of a data directory, and "
+             "clone a cluster by restoring a backup (docs/operations/backup-restore.md). ") +
+         (certain ? "Otherwise correct its addresses"
+                  : "If it is that member and this lasts, check that DNS, firewalls and proxies "
+                    "lead to it");
+}
+
 }  // namespace
 
 // An uncertain stranger whose member is running may be that member, which the link rules cover.
@@ -48,18 +58,16 @@ void FindStrangers(const Histories& nodes, Findings& findings) {
     for (const Json& stranger : node.samples().back().json->value("strangers", Json::array())) {
       const auto claims = stranger.at("claims").get<std::uint64_t>();
       const std::string address = Escape(stranger.at("address").get<std::string>());
-      const bool may_be_member =
-          stranger.at("certain") != true && StatusOfMember(nodes, claims) != nullptr;
+      const bool certain = stranger.at("certain") == true;
+      const bool may_be_member = !certain && StatusOfMember(nodes, claims) != nullptr;
       if (may_be_member || !reported.insert(address).second) continue;
-      findings.push_back(
-          {.kind = Kind::kStranger,
-           .description = NameNodes({node.id()}) + " rejects a process at " + address +
-                          " that claims to be member " + std::to_string(claims) + ": " +
-                          Escape(stranger.at("reason").get<std::string>()),
-           .advice = "read the log of that process. Stop it if it runs on a copy of a data "
-                     "directory, and clone a cluster by restoring a backup "
-                     "(docs/operations/backup-restore.md). Otherwise correct its addresses",
-           .nodes = {}});
+      findings.push_back({.kind = Kind::kStranger,
+                          .description = NameNodes({node.id()}) + " rejects a process at " +
+                                         address + " that claims to be member " +
+                                         std::to_string(claims) + ": " +
+                                         Escape(stranger.at("reason").get<std::string>()),
+                          .advice = AdviceForStranger(certain),
+                          .nodes = {}});
     }
   }
 }
@@ -80,11 +88,11 @@ void FindOutdatedAddresses(const Histories& nodes, Findings& findings) {
                           Escape(peer.address) + ", but " + NameNodes({node.id()}) +
                           " reaches it at " + Escape(moved_to) +
                           ". New nodes use the recorded address",
-           .advice = "run `" +
+           .advice = "if the recorded address no longer leads to that member, run `" +
                      MemberMoveCommand(peer.id, Escape(moved_to), VoterCount(*node.status())) +
-                     "`. If the recorded address is the right one, restart the member there, and "
-                     "correct --cluster on the others. If this cluster runs on copied data "
-                     "directories, stop it instead",
+                     "`. If it is the right one, as behind a proxy or NAT or during a move, keep "
+                     "it and correct --cluster, or use --peer-route. If this cluster runs on "
+                     "copied data directories, stop it instead",
            .nodes = {},
            .needs_quorum = true});
     }

@@ -63,7 +63,8 @@ quorate_library(quorate_server
   net/connection.cc net/descriptor_shortage.cc net/exposure.cc net/handshake_order.cc net/listener.cc net/loop.cc
   net/own_socket.cc net/socket_stats.cc net/transport_security.cc
   peer/handshake.cc peer/message_validation.cc peer/peer_inbound.cc peer/peer_lane.cc peer/peer_prober.cc
-  peer/admission.cc peer/etcd_urls.cc peer/link_watchdog.cc peer/peer_transport.cc peer/strangers.cc
+  peer/admission.cc peer/etcd_urls.cc peer/link_watchdog.cc peer/peer_transport.cc peer/recorded_address.cc
+  peer/strangers.cc
   protocol/errors.cc protocol/member_list.cc protocol/membership_errors.cc protocol/operations.cc protocol/read_consistency.cc
   protocol/required_feature.cc protocol/scan_page_writer.cc protocol/session_memory.cc
   protocol/stages.cc protocol/command_traits.cc protocol/command_validation.cc protocol/known_fields.cc

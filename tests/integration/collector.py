@@ -60,7 +60,7 @@ class Collector:
     """Listens on a free port of 127.0.0.1 while it is entered. `status` and `headers` are what it answers, once `open` is
     set."""
 
-    def __init__(self):
+    def __init__(self, address=("127.0.0.1", 0)):
         self.spans = []
         self.requests = []  # (path, content type, body)
         self.status = 200
@@ -89,8 +89,8 @@ class Collector:
             def log_message(self, format, *args):  # pylint: disable=redefined-builtin
                 pass
 
-        self.server = ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        self.url = f"http://127.0.0.1:{self.server.server_address[1]}"
+        self.server = ThreadingHTTPServer(address, Handler)
+        self.url = f"http://{address[0]}:{self.server.server_address[1]}"
 
     def __enter__(self):
         threading.Thread(target=self.server.serve_forever, args=(0.05,), daemon=True).start()

@@ -81,10 +81,12 @@ class JoinMonitor {
                  ", where " + name_ + " may not reach it. To correct that, run: " +
                  MemberMoveCommand(member.id, member.address, CountVoters(current)));
     }
-    PrintMessage(settings_,
-                 "waiting for " + name_ +
-                     ". If it is not running yet, start it with an empty data directory DIR:\n  " +
-                     StartCommand(current, new_member_));
+    PrintMessage(
+        settings_,
+        "waiting for " + name_ +
+            ". If it is not running yet, start it with an empty data directory DIR (behind "
+            "a proxy or NAT, --peer-addr is the local address):\n  " +
+            StartCommand(current, new_member_));
   }
 
   // The command keeps waiting, because the node can be restarted with other settings.

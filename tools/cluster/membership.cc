@@ -85,8 +85,8 @@ class MemberCommands {
         "move " + name_ + " to " + arguments_.address,
         MemberChange::Move(arguments_.id, arguments_.address), std::nullopt,
         "the other members now connect to " + name_ +
-            " at the new address. If it is not listening there yet, restart it with --peer-addr " +
-            arguments_.address);
+            " at the new address. If that does not lead to it yet, restart it with --peer-addr " +
+            arguments_.address + ", or point its name, proxy or NAT rule at it");
   }
 
   // A voter is demoted first, so that its id counts in no quorum while its data directory changes.
@@ -278,7 +278,7 @@ Command AddReplace(Syntax member, const Arguments& arguments) {
 Command AddMove(Syntax member, const Arguments& arguments) {
   Syntax move = member.Subcommand("move", "Change a member's peer address");
   AddId(move, *arguments);
-  move.Option("address", arguments->address, "New peer address (the node's --peer-addr)")
+  move.Option("address", arguments->address, "New address at which the other members reach it")
       .Transform(
           [](const std::string& text) { return ParseHostPort(text).map(&HostPort::ToString); },
           "HOST:PORT")

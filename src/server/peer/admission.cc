@@ -4,8 +4,6 @@
 
 #include <algorithm>
 
-#include "src/format/member_move.h"
-
 namespace quorate::server {
 
 void PeerAdmission::OnAdmitted(const peer::PeerHello& hello) {
@@ -48,8 +46,9 @@ HandshakeRejection DescribeUnconfirmed(const peer::PeerHello& hello, const std::
           fmt::format("node {} cannot reach node {} at {}", hello.to(), hello.from(), dialled)};
 }
 
-std::string AdviceForUnconfirmed(peer::Refusal refusal, const peer::PeerHello& hello,
-                                 const KnownMembers& known) {
+// A member behind a name, a proxy or NAT listens at another address than its recorded one, so that
+// difference is no reason to advise a move.
+std::string AdviceForUnconfirmed(peer::Refusal refusal, const peer::PeerHello& hello) {
   constexpr const char* kClone =
       "stop it. To clone a cluster, restore a backup with --bootstrap --restore "
       "(docs/operations/backup-restore.md)";
@@ -57,15 +56,10 @@ std::string AdviceForUnconfirmed(peer::Refusal refusal, const peer::PeerHello& h
     return fmt::format(". This node runs on a copy of that member's data directory, so {}", kClone);
   }
   if (refusal != peer::UNCONFIRMED) return "";
-  std::string advice = ". Check the firewall and DNS";
-  if (hello.listen_address() != hello.peer_address()) {
-    advice =
-        fmt::format(". If the address is outdated, run `{}`. Otherwise check the firewall and DNS",
-                    MemberMoveCommand(hello.from(), hello.listen_address(),
-                                      known.active.voters.incoming.size()));
-  }
-  return fmt::format("{}. If node {} runs on a copy of a data directory, {}", advice, hello.from(),
-                     kClone);
+  return fmt::format(
+      ". This node listens on {}. If this lasts, check that DNS, firewalls and proxies lead there "
+      "(docs/operations/membership.md). If node {} runs on a copy of a data directory, {}",
+      hello.listen_address(), hello.from(), kClone);
 }
 
 }  // namespace quorate::server

@@ -213,6 +213,8 @@ void PeerLane::Greet(Dialer::Socket socket) {
   hello_.set_to(peer_);
   hello_.set_lane(lane_);
   hello_.set_listen_address(ListenAddressFor(socket, context_.self.listen_address));
+  error_code ignored;
+  remote_ = socket.remote_endpoint(ignored);
   TuneSocket(socket, kLaneAckTimeout);
   connection_ = std::make_shared<Connection>(
       context_.loop, context_.security.Dial(std::move(socket), peer_, std::exchange(plain_, false)),
@@ -261,8 +263,7 @@ void PeerLane::OnVerdict(const peer::PeerHelloReply& reply) {
   if (trusted_) ObeyRefusal(reply, context_.events);
   if (reply.refusal() != peer::NONE) {
     backoff_ = kMaxBackoff;
-    const std::string reason =
-        reply.message() + AdviceForUnconfirmed(reply.refusal(), hello_, context_.events.Members());
+    const std::string reason = reply.message() + AdviceForUnconfirmed(reply.refusal(), hello_);
     return GiveUp("rejected: " + reason, RejectionOf(reply.refusal(), reason));
   }
   if (const auto valid = ValidateHelloReply(peer_, reply, context_.events.Members()); !valid) {

@@ -43,6 +43,8 @@ class PeerLane final : private ConnectionEvents {
 
   // The address that last worked, or else the first one.
   HostPort address() const { return reached_.value_or(addresses_.front()); }
+  // The other end of the open connection.
+  const boost::asio::ip::tcp::endpoint& remote() const { return remote_; }
   bool open() const { return state_ == State::kOpen; }
   std::size_t queued_bytes() const { return connection_ ? connection_->queued_bytes() : 0; }
   bool sends_pings() const;
@@ -94,6 +96,7 @@ class PeerLane final : private ConnectionEvents {
   std::vector<HostPort> addresses_;
   std::size_t announced_ = 0;
   HostPort dialled_;
+  boost::asio::ip::tcp::endpoint remote_;
   bool trusted_ = false;  // whether the process at `dialled_` speaks for the peer
   std::optional<HostPort> reached_;
   std::vector<Target> targets_;  // of `addresses_`, then the fallback

@@ -131,19 +131,24 @@ Delivery PeerTransport::DeliveryTo(raft::NodeId peer) const {
 }
 
 void PeerTransport::SampleSockets() {
-  for (const auto& [id, peer] : peers_) {
+  for (auto& [id, peer] : peers_) {
     context_.prober.OnSockets(id, SampleLink(id, peer));
     context_.prober.SetMovedTo(id, MovedTo(id, peer));
   }
 }
 
 // A --peer-route replaces the recorded address on purpose, so it is not a move.
-std::string PeerTransport::MovedTo(raft::NodeId id, const Peer& peer) const {
+std::string PeerTransport::MovedTo(raft::NodeId id, Peer& peer) {
   const raft::Member* member = context_.events.Members().active.Find(id);
   if (member == nullptr || !peer.control->open()) return "";
   const HostPort recorded = ParseHostPort(member->address).value_or(HostPort());
   const bool routed = std::ranges::count(lookup_(id, member->address), recorded) == 0;
-  return routed || peer.control->address() == recorded ? "" : DialledAddress(id);
+  if (routed || peer.control->address() == recorded) return "";
+  if (!peer.recorded) {
+    peer.recorded = std::make_unique<RecordedAddress>(context_.loop.io().get_executor());
+  }
+  const bool moved = peer.recorded->IsReplacedBy(recorded, peer.control->remote(), BootTime());
+  return moved ? DialledAddress(id) : "";
 }
 
 const PeerInbound* PeerTransport::FindInbound(const raft::Uuid& uuid, peer::Lane lane) const {

@@ -34,6 +34,7 @@
 #include "src/server/peer/handshake.h"
 #include "src/server/peer/peer_codec.h"
 #include "src/server/peer/peer_prober.h"
+#include "src/server/peer/recorded_address.h"
 #include "src/server/peer/state_hash.h"
 #include "src/server/peer/strangers.h"
 #include "src/server/util/logger.h"
@@ -195,6 +196,7 @@ class PeerTransport {
     raft::Index announced_at = 0;     // the configuration that names these addresses
     bool overflow_reported = false;
     LinkWatchdog watchdog;
+    std::unique_ptr<RecordedAddress> recorded;  // null until it is reached at another address
   };
 
   void ConnectTo(raft::NodeId id);
@@ -203,7 +205,7 @@ class PeerTransport {
   void OnAnswer(raft::NodeId id, std::uint64_t boot_id);
   std::vector<PeerInbound*> HeldInbound() const;
   bool HasInbound(raft::NodeId id) const;
-  std::string MovedTo(raft::NodeId id, const Peer& peer) const;
+  std::string MovedTo(raft::NodeId id, Peer& peer);
   void Accept(boost::asio::ip::tcp::socket socket);
   bool DropOldestUnidentified();
   void DisconnectRemovedMembers();

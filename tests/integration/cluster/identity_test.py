@@ -39,6 +39,13 @@ class Identity(unittest.TestCase):
 
         wait_until(lambda: re.search(pattern, doctor()), 60, doctor)
 
+    def test_the_ipv6_wildcard_falls_back_to_ipv4(self):
+        """The simulator's kernel has no IPv6."""
+        cluster = Cluster(2)
+        for node in cluster:
+            node.flags += ["--peer-addr", f"[::]:{node.peer_port}"]
+        self.enterContext(cluster).wait_ready()
+
     def test_a_copy_with_a_valid_certificate_changes_nothing(self):
         cluster = self.start(3, secure=True)
         original, stranger = cluster[3], self.beside(cluster[3], "copy")
