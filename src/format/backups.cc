@@ -45,8 +45,12 @@ Json BackupStatusJson(const BackupStatus& backup) {
 std::string DescribeLastBackup(const BackupStatus& backup) {
   std::string text = "none recorded";
   if (backup.current_at) {
-    text = FormatBackupTime(*backup.current_at) + " (" + FormatBackupAge(backup.age) +
-           " ago), index " + std::to_string(backup.index);
+    // A node reports the age 0 for a time that its clock has not reached.
+    const std::string age = backup.age.count() == 0 && backup.overdue
+                                ? "in the future: a clock is or was wrong"
+                                : FormatBackupAge(backup.age) + " ago";
+    text = FormatBackupTime(*backup.current_at) + " (" + age + "), index " +
+           std::to_string(backup.index);
   }
   if (backup.max_age.count() > 0) text += ", expected every " + FormatDuration(backup.max_age);
   return text;

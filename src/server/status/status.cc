@@ -136,6 +136,17 @@ void AddDisk(const Replica& replica, raft::Time now, wire::NodeStatus& status) {
   status.set_log_cuts(replica.counters().log_cuts);
 }
 
+// A time in the future comes from a wrong clock. It says nothing about the age of the backup, and
+// would postpone the warning until that time has passed, so it does not count.
+bool IsBackupOverdue(storage::BackupRecord record, std::uint64_t now_us) {
+  // The time was taken on another node. A difference up to this is not worth an alert.
+  constexpr std::uint64_t kClockToleranceUs = 60'000'000;
+  for (std::uint64_t* time_us : {&record.current_at_us, &record.expected_since_us}) {
+    if (*time_us > now_us + kClockToleranceUs) *time_us = 0;
+  }
+  return record.IsOverdue(now_us);
+}
+
 void AddBackupStatus(const Replica& replica, wire::NodeStatus& status) {
   if (status.feature_version() < raft::feature::kBackupRecords) return;
   const storage::BackupRecord record = replica.state().backups();
@@ -145,7 +156,7 @@ void AddBackupStatus(const Replica& replica, wire::NodeStatus& status) {
   backup.set_index(record.index);
   if (record.current_at_us != 0) backup.set_age_us(now_us - std::min(now_us, record.current_at_us));
   backup.set_max_age_us(record.max_age_us);
-  backup.set_overdue(record.IsOverdue(now_us));
+  backup.set_overdue(IsBackupOverdue(record, now_us));
 }
 
 void AddGlobalStatus(const Replica& replica, wire::NodeStatus& status) {
