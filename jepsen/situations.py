@@ -149,6 +149,7 @@ AREAS = {
         "key-expired": "an expired key",
         "deadline-outdated": "a due deadline of a key that was rewritten since",
         "lease-expired": "an expired lease",
+        "expiry-deferred": "an expiry that waits for a repair, because it would read damaged data",
         "cluster-clock-inherited": "a new leader that continues the cluster clock",
         "cluster-clock-gap": "a pause or clock jump that the cluster clock must skip",
     },

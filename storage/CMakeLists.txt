@@ -16,7 +16,7 @@ quorate_library(quorate_commands
   state/allowance/allowance.cc state/allowance/chain_balances.cc state/commands/deferral.cc
   state/commands/execute.cc state/commands/execute_transaction.cc
   state/commands/execute_value.cc state/commands/sessions/opening_tokens.cc state/commands/sessions/session_responses.cc
-  state/commands/visit_pricer.cc
+  state/commands/upkeep_reads.cc state/commands/visit_pricer.cc
   state/commands/range_put.cc state/commands/read_keys.cc state/commands/sessions/session_usage.cc
   state/backup_row.cc state/commands/idempotency.cc state/commands/sessions/response_ledger.cc state/ranges/result_size.cc
   state/commands/sessions.cc state/commands/ttl_expiry.cc state/commands/execute_range_transaction.cc

@@ -33,6 +33,7 @@ class ReadFaults : public SampleDatabase {
   const std::unique_ptr<StateMachine> db_ = Open();
   const std::unique_ptr<StateView> view_ = db_->View();
   std::string out_;
+  server::DamageGuard guard_;
 };
 
 TEST_F(ReadFaults, Gets) {
@@ -137,7 +138,7 @@ TEST_F(ReadFaults, ExpiryNeverOverlooksARenewal) {
                                  2};
   Check([&]() -> Status {
     for (const wire::Command& command :
-         server::PlanExpiry(*db_, kAfterAllDeadlines, {held}).commands) {
+         server::PlanExpiry(*db_, kAfterAllDeadlines, {held}, guard_).commands) {
       out_ += command.SerializeAsString();
       // A command without names removes everything that is due.
       EXPECT_TRUE(!command.has_expire() || command.expire().results() ||

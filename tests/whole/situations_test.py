@@ -130,7 +130,8 @@ class Coverage(SimulationTest):
         self.assertFalse(sorted(unreached(counts)), "no test reached these situations")
 
     def test_no_counter_stays_at_zero(self):
-        self.assert_all_reached(["aged_read", "unflushed_permissions"], PARTITION_TESTS, SIMULATOR_TESTS, ROUNDS)
+        scripts = ["aged_read", "damaged_deadline", "unflushed_permissions"]
+        self.assert_all_reached(scripts, PARTITION_TESTS, SIMULATOR_TESTS, ROUNDS)
 
     def test_a_set_without_faults_fails(self):
         with self.assertRaisesRegex(AssertionError, "install-interrupted.*log-replayed.*no test reached"):

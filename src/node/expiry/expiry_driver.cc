@@ -8,6 +8,9 @@
 
 namespace quorate::server {
 
+ExpiryDriver::ExpiryDriver(const Deps& deps)
+    : deps_(deps), guard_(std::make_shared<DamageGuard>()) {}
+
 void ExpiryDriver::Tick(raft::Time now) {
   const raft::Term term = deps_.writes.LeadingTerm();
   // The cluster clock pauses while clients cannot renew.
@@ -21,15 +24,21 @@ void ExpiryDriver::Tick(raft::Time now) {
     held.push_back({std::move(renewal), received_us});
   }
   auto plan = std::make_shared<ExpiryPlan>();
-  auto make_plan = [state = deps_.applier.shared_state(), plan, clock_us, held = std::move(held)] {
-    *plan = PlanExpiry(*state, clock_us, held);
-  };
+  auto make_plan = [state = deps_.applier.shared_state(), guard = guard_, plan, clock_us,
+                    held = std::move(held)] { *plan = PlanExpiry(*state, clock_us, held, *guard); };
   // Only the applying thread may read the session table.
   deps_.applier.RunQuery(std::move(make_plan), [this, plan] { ProposeExpiry(std::move(*plan)); });
 }
 
 void ExpiryDriver::ProposeExpiry(ExpiryPlan plan) {
   if (deps_.writes.stopped()) return;
+  if (plan.defers && !reported_deferral_) {
+    deps_.reporter.Warn(
+        "some keys, leases, sessions, idempotency results or history are damaged, and will not "
+        "expire until the database is repaired");
+  }
+  reported_deferral_ =
+      (reported_deferral_ || plan.defers) && !deps_.applier.state().corruption().empty();
   // Clients cannot write to a frozen cluster, so nothing expires until it is thawed.
   const std::vector<Bytes> commands =
       keeper_.Propose(deps_.writes.LeadingTerm(), frozen() ? ExpiryPlan() : std::move(plan),

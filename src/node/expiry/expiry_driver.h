@@ -4,19 +4,24 @@
 // Read in this order:
 //   session_keeper.h   the cluster clock, and the rules for when to propose
 //   expiry_plan.h      what to propose
+//   damage_guard.h     what must wait, because the database is corrupt
 //   expiry_driver.h    connects those rules to the state machine and the write path
 #pragma once
 
 #include <cstdint>
+#include <memory>
 #include <string>
 
 #include "raft/raft.h"
 #include "src/node/apply/applier.h"
 #include "src/node/expiry/session_keeper.h"
 #include "src/node/host/host.h"
+#include "src/node/host/reporter.h"
 #include "src/node/write/write_path.h"
 
 namespace quorate::server {
+
+class DamageGuard;
 
 // Every node estimates the cluster clock, but only the leader stamps commands and proposes
 // expiry. Event loop only.
@@ -27,9 +32,10 @@ class ExpiryDriver {
     const raft::Raft& core;
     Applier& applier;
     WritePath& writes;
+    Reporter& reporter;
   };
 
-  explicit ExpiryDriver(const Deps& deps) : deps_(deps) {}
+  explicit ExpiryDriver(const Deps& deps);
 
   // Asks the state machine what is due, and then proposes its expiry. Call at or after
   // NextDeadline().
@@ -55,6 +61,8 @@ class ExpiryDriver {
 
   const Deps deps_;
   SessionKeeper keeper_;
+  const std::shared_ptr<DamageGuard> guard_;  // used only by the applying thread
+  bool reported_deferral_ = false;
 };
 
 }  // namespace quorate::server

@@ -11,7 +11,6 @@
 #include "storage/state/commands/leases/lease_rights.h"
 #include "storage/state/commands/leases/lease_rows.h"
 #include "storage/state/commands/sessions.h"
-#include "storage/state/commands/ttl_expiry.h"
 
 namespace quorate::server {
 namespace {
@@ -25,20 +24,40 @@ constexpr std::size_t kMaxRoundSteps = 32;
 constexpr std::size_t kMaxLeaseSteps = 3;
 // For steps that cannot share a limit on their bytes.
 constexpr std::size_t kMaxFullSteps = 4;
+static_assert(kMaxFullSteps <= DamageGuard::kMaxSessionSteps);
 constexpr std::size_t kMaxRoundBytes = 16 << 20;  // of the expired keys and their values
 constexpr std::size_t kMaxNamedBytes = 1 << 20;   // of one step. At most kQuickSteps are that long
 // Below feature::kAllowances, a command removes whatever is due by the time it is proposed. It
 // therefore waits while a queued renewal is needed within this time.
 constexpr std::uint64_t kUnnamedMarginUs = 1'000'000;
 
+// The oldest lease stays first, because only the first of a command is sure to make progress.
+// Ascending IDs are cheaper to remove, because they share a cursor. That cursor also meets the rows
+// of the leases between them, so a corrupt database gets descending IDs.
+void AddLeaseCommands(std::vector<std::uint64_t> ids, bool corrupt, ExpiryPlan& plan) {
+  const auto add = [&](auto first, auto last) {
+    plan.commands.emplace_back().mutable_expire_leases()->mutable_id()->Assign(first, last);
+  };
+  if (!ids.empty()) std::sort(ids.begin() + 1, ids.end());
+  if (corrupt && ids.size() > 1) {
+    add(ids.begin(), ids.begin() + 1);
+    add(ids.rbegin(), ids.rend() - 1);
+  } else {
+    add(ids.begin(), ids.end());
+  }
+  plan.more = true;
+}
+
 class ExpiryPlanner {
  public:
   ExpiryPlanner(const storage::StateMachine& state, std::uint64_t clock_us,
-                const std::vector<HeldRenewal>& held);
+                const std::vector<HeldRenewal>& held, DamageGuard& guard);
 
   void AddKeys(std::uint64_t from_us, ExpiryPlan& plan) const;
   void AddLeases(std::uint64_t from_us, ExpiryPlan& plan) const;
   void AddSessions(const std::vector<std::uint64_t>& due, ExpiryPlan& plan) const;
+  void AddHistory(std::size_t steps, ExpiryPlan& plan) const;
+  void AddResults(std::uint64_t oldest_deadline_us, ExpiryPlan& plan) const;
 
  private:
   using Index = std::unordered_multimap<std::uint64_t, const HeldRenewal*>;
@@ -52,6 +71,8 @@ class ExpiryPlanner {
     });
   }
   bool MayRenewLease(std::string_view user, std::uint64_t id) const;
+  // A command without names removes whatever is due, so it cannot avoid damage.
+  bool MayMeetDamage() const { return !names_ && guard_.corrupt(); }
   std::size_t StepsFor(std::uint64_t deadline_us) const {
     const std::uint64_t lag_us = clock_us_ - std::min(clock_us_, deadline_us);
     const std::uint64_t more = lag_us / kLagPerStepUs;
@@ -59,6 +80,7 @@ class ExpiryPlanner {
   }
 
   const storage::StateMachine& state_;
+  DamageGuard& guard_;
   const std::unique_ptr<storage::StateView> view_;
   const std::shared_ptr<const storage::AccessPolicy> access_;
   const storage::Features features_;
@@ -73,8 +95,9 @@ class ExpiryPlanner {
 };
 
 ExpiryPlanner::ExpiryPlanner(const storage::StateMachine& state, std::uint64_t clock_us,
-                             const std::vector<HeldRenewal>& held)
+                             const std::vector<HeldRenewal>& held, DamageGuard& guard)
     : state_(state),
+      guard_(guard),
       view_(state.BulkView()),
       access_(state.access()),
       features_(state.configuration()),
@@ -96,9 +119,10 @@ ExpiryPlanner::ExpiryPlanner(const storage::StateMachine& state, std::uint64_t c
   }
 }
 
-// Admission has checked the permission for a key. If the index cannot be read, only the keys
-// before the error expire. A command without names would overlook renewals, or fail to apply.
+// Admission has checked the permission for a key. If the index cannot be read, a command without
+// names would overlook renewals, or fail to apply.
 void ExpiryPlanner::AddKeys(std::uint64_t from_us, ExpiryPlan& plan) const {
+  if (MayMeetDamage()) return;
   std::vector<wire::Command> steps;
   std::size_t max_steps = 1;
   std::size_t count = 0;
@@ -126,7 +150,7 @@ void ExpiryPlanner::AddKeys(std::uint64_t from_us, ExpiryPlan& plan) const {
     return count < max_steps * storage::kMaxStepKeys + extra_rows_ &&
            (round_bytes < std::min(max_steps, kQuickSteps) * kMaxNamedBytes || !names_);
   };
-  const storage::Status read = storage::TtlExpiry::ForEach(*view_, from_us, add);
+  const storage::Status read = guard_.ForEachKey(*view_, from_us, add);
   if (!read) state_.NoteReadError(read.error());
   if (!names_) {
     steps.assign(spared || !read
@@ -152,36 +176,25 @@ bool ExpiryPlanner::MayRenewLease(std::string_view user, std::uint64_t id) const
 
 // One command takes all steps, so that they share the visit limits.
 void ExpiryPlanner::AddLeases(std::uint64_t from_us, ExpiryPlan& plan) const {
-  wire::Command command;
-  wire::ExpireLeases& expire = *command.mutable_expire_leases();
-  const auto rows = storage::lease_rows::DueFrom(*view_, from_us);
+  if (MayMeetDamage()) return;
+  std::vector<std::uint64_t> ids;
   std::size_t room = 1;
   bool spared = false;
-  for (; rows && (*rows)->Valid() && room > 0; (*rows)->Next()) {
-    const storage::lease_rows::DueLease due = storage::lease_rows::DueAt(**rows);
-    if (due.deadline_us > until_us_) break;
-    const auto permitted = [&](std::string_view user) { return MayRenewLease(user, due.id); };
-    if (IsRenewed(leases_, due.id, due.deadline_us, permitted)) {
-      spared = true;
-      continue;
+  const auto add = [&](std::uint64_t deadline_us, std::uint64_t id) {
+    if (deadline_us > until_us_) return false;
+    const auto permitted = [&](std::string_view user) { return MayRenewLease(user, id); };
+    if (IsRenewed(leases_, id, deadline_us, permitted)) return spared = true;
+    if (ids.empty()) {
+      room = std::min(kMaxLeaseSteps, StepsFor(deadline_us)) * storage::kMaxStepKeys + extra_rows_;
     }
-    if (expire.id().empty()) {
-      room =
-          std::min(kMaxLeaseSteps, StepsFor(due.deadline_us)) * storage::kMaxStepKeys + extra_rows_;
-    }
-    expire.add_id(due.id);
-    --room;
-  }
-  const storage::Status read = rows ? (*rows)->status() : storage::Forward(rows);
+    ids.push_back(id);
+    return --room > 0;
+  };
+  const storage::Status read = guard_.ForEachLease(*view_, from_us, add);
   if (!read) state_.NoteReadError(read.error());
-  if (!names_) expire.clear_id();
-  if ((spared || !read) && expire.id().empty()) return;
-  // Ascending IDs are cheaper to remove. The oldest stays first, because only the first is sure to
-  // make progress.
-  auto& ids = *expire.mutable_id();
-  if (!ids.empty()) std::sort(ids.begin() + 1, ids.end());
-  plan.commands.push_back(std::move(command));
-  plan.more = true;
+  if (!names_) ids.clear();
+  if ((spared || !read || guard_.corrupt()) && ids.empty()) return;
+  AddLeaseCommands(std::move(ids), guard_.corrupt(), plan);
 }
 
 // Sessions that have already ended come last, because they may have any number of keys left.
@@ -190,6 +203,7 @@ void ExpiryPlanner::AddSessions(const std::vector<std::uint64_t>& due, ExpiryPla
   std::vector<std::uint64_t> ended;
   for (const std::uint64_t id : due) {
     if (ids.size() == storage::kMaxStepKeys) break;
+    if (!guard_.MayEndSession(*view_, id)) continue;
     const auto head = storage::Sessions::ReadHead(*view_, id);
     if (!head) state_.NoteReadError(head.error());
     if (!head && sessions_.contains(id)) continue;  // the renewal may have arrived in time
@@ -213,34 +227,51 @@ void ExpiryPlanner::AddSessions(const std::vector<std::uint64_t>& due, ExpiryPla
   plan.more = plan.more || backlog;
 }
 
+void ExpiryPlanner::AddHistory(std::size_t steps, ExpiryPlan& plan) const {
+  for (std::size_t left = guard_.LimitHistorySteps(*view_, steps); left > 0; --left) {
+    plan.commands.emplace_back().mutable_maintain_history();
+    plan.more = plan.more || (guard_.defers() && steps > 1);  // the keeper then ignores the backlog
+  }
+}
+
 // The next round starts at once only if results are overdue, so that a round removes many.
-void AddIdempotencyResults(const storage::IdempotencyTotal& total, std::uint64_t clock_us,
-                           ExpiryPlan& plan) {
+void ExpiryPlanner::AddResults(std::uint64_t oldest_deadline_us, ExpiryPlan& plan) const {
   constexpr std::uint64_t kOverdueUs = 1'000'000;
-  if (total.bytes == 0 || total.oldest_deadline_us > clock_us) return;
+  const bool overdue = clock_us_ - oldest_deadline_us > kOverdueUs;
+  if (!guard_.MayForgetResults(*view_, overdue)) return;
   plan.commands.emplace_back().mutable_expire()->set_results(true);
-  plan.more = plan.more || clock_us - total.oldest_deadline_us > kOverdueUs;
+  plan.more = plan.more || overdue;
+}
+
+ExpiryPlan PlanDue(const storage::StateMachine& state, const storage::Due& due,
+                   std::uint64_t clock_us, const std::vector<HeldRenewal>& held,
+                   DamageGuard& guard) {
+  guard.BeginRound(state, clock_us);
+  const storage::IdempotencyTotal results = state.sessions().idempotency;
+  const bool results_due = results.bytes > 0 && results.oldest_deadline_us <= clock_us;
+  ExpiryPlan plan;
+  if (due.keys || due.leases || !due.sessions.empty() || due.history_steps > 0 || results_due) {
+    const ExpiryPlanner planner(state, clock_us, held, guard);
+    if (due.keys) planner.AddKeys(due.keys_from_us, plan);
+    if (due.leases) planner.AddLeases(due.leases_from_us, plan);
+    planner.AddSessions(due.sessions, plan);
+    if (due.history_steps > 0) planner.AddHistory(due.history_steps, plan);
+    if (results_due) planner.AddResults(results.oldest_deadline_us, plan);
+  }
+  plan.defers = guard.defers();
+  return plan;
 }
 
 }  // namespace
 
 ExpiryPlan PlanExpiry(storage::StateMachine& state, std::uint64_t clock_us,
-                      const std::vector<HeldRenewal>& held) {
+                      const std::vector<HeldRenewal>& held, DamageGuard& guard) {
   storage::Due due = state.DueAt(clock_us, wire::kMaxSessions);
   QUORATE_INJECTED_BUG(kKeysNeverExpire) due.keys = false;
   QUORATE_INJECTED_BUG(kLeasesNeverExpire) due.leases = false;
-  ExpiryPlan plan;
-  if (due.keys || due.leases || !due.sessions.empty()) {
-    const ExpiryPlanner planner(state, clock_us, held);
-    if (due.keys) planner.AddKeys(due.keys_from_us, plan);
-    if (due.leases) planner.AddLeases(due.leases_from_us, plan);
-    planner.AddSessions(due.sessions, plan);
-  }
-  for (std::size_t step = 0; step < due.history_steps; ++step) {
-    plan.commands.emplace_back().mutable_maintain_history();
-  }
-  AddIdempotencyResults(state.sessions().idempotency, clock_us, plan);
-  return plan;
+  ExpiryPlan plan = PlanDue(state, due, clock_us, held, guard);
+  if (guard.corrupt() || state.corruption().empty()) return plan;
+  return PlanDue(state, due, clock_us, held, guard);  // the first plan has not checked its keys
 }
 
 }  // namespace quorate::server

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/proto/wire.pb.h"
+#include "src/node/expiry/damage_guard.h"
 #include "src/node/host/renewal.h"
 #include "storage/state/state_machine.h"
 
@@ -23,10 +24,11 @@ struct HeldRenewal {
 struct ExpiryPlan {
   std::vector<wire::Command> commands{};  // without stamps
   bool more = false;                      // the next round should follow at once
+  bool defers = false;                    // some work may be waiting for a repair
 };
 
-// For the applying thread.
+// For the applying thread. All rounds share `guard`.
 ExpiryPlan PlanExpiry(storage::StateMachine& state, std::uint64_t clock_us,
-                      const std::vector<HeldRenewal>& held);
+                      const std::vector<HeldRenewal>& held, DamageGuard& guard);
 
 }  // namespace quorate::server

@@ -80,6 +80,7 @@ std::vector<Bytes> SessionKeeper::Propose(raft::Term term, ExpiryPlan plan,
     commands.push_back(Encode(std::move(command), term, now));
   }
   more_ = plan.more;
+  deferred_ = plan.defers;
   proposed_ = commands.size();
   return commands;
 }
@@ -92,7 +93,7 @@ Bytes SessionKeeper::Encode(wire::Command command, raft::Term term, raft::Time n
 void SessionKeeper::Proposed(bool executed, const storage::SessionStats& stats, raft::Time now) {
   if (proposed_ > 0) --proposed_;
   const bool unfinished = stats.ending + stats.ending_leases > 0 || stats.history_backlog;
-  if (executed && (more_ || unfinished)) next_look_ = now;
+  if (executed && (more_ || (unfinished && !deferred_))) next_look_ = now;
 }
 
 void SessionKeeper::Hear(std::uint64_t clock_us, raft::Time now) {

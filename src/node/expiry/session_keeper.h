@@ -73,6 +73,7 @@ class SessionKeeper {
   bool asking_ = false;                       // who is due
   std::size_t proposed_ = 0;                  // commands whose fate is open
   bool more_ = false;                         // perhaps not all who were due fitted into those
+  bool deferred_ = false;                     // unfinished work may be waiting for a repair
   bool disk_full_ = false;
   bool paused_ = false;     // the clock, since the last look
   bool stamp_due_ = false;  // to learn whether disks have space, or to tell that a pause has ended

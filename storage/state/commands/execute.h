@@ -11,6 +11,7 @@
 //   read_keys.h                   the keys that a command reads, to load them in advance
 //   step_budget.h                 the limits of commands that delete keys in steps
 //   ttl_expiry.h                  expiry of keys that have a time to live
+//   upkeep_reads.h                what the leader's own commands read, to try it in advance
 //   sessions.h                    sessions and the cluster clock
 //   opening_tokens.h              the tokens of writes that open their session
 //   session_responses.h           the cached responses of one session

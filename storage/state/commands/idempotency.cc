@@ -6,6 +6,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string_view>
 #include <vector>
 
@@ -246,6 +247,20 @@ Status ForgetResults(std::uint64_t clock_us, KeySpace& rows) {
     idempotency::WriteCount(rows, Row(idempotency::kUserRows, user), *held - bytes);
   }
   idempotency::WriteTotal(rows, *total);
+  return {};
+}
+
+Status ReadOldestResults(const ReadableState& state) {
+  Result<IdempotencyTotal> total = ReadIdempotencyTotal(state);
+  if (!total) return Forward(total);
+  const auto oldest =
+      idempotency::ReadDue(state, std::numeric_limits<std::uint64_t>::max(), *total);
+  if (!oldest) return Forward(oldest);
+  std::set<std::string_view> users;
+  for (const idempotency::Queued& queued : *oldest) {
+    if (!users.insert(queued.user).second) continue;
+    QUORATE_RETURN_IF_ERROR(idempotency::ReadUserBytes(state, queued.user));
+  }
   return {};
 }
 

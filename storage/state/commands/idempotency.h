@@ -47,5 +47,7 @@ class IdempotentWrite {
 
 // Removes the oldest results, as far as their deadlines have passed.
 Status ForgetResults(std::uint64_t clock_us, KeySpace& rows);
+// Reads all that ForgetResults() may read at any time.
+Status ReadOldestResults(const ReadableState& state);
 
 }  // namespace quorate::storage

@@ -99,7 +99,8 @@ Status TtlExpiry::Expire(const wire::Expire& command, std::uint64_t clock_us, Fe
     }
     if (command.max_bytes() != 0) step.LimitBytes(command.max_bytes());
     QUORATE_RETURN_IF_ERROR(ExpireRows(named, clock_us, features, step, keys));
-    QUORATE_RETURN_IF_ERROR(HasDueKeys(clock_us, keys));  // raises next_deadline_us_
+    // This only raises next_deadline_us_, so damage in the index must not fail the command.
+    static_cast<void>(HasDueKeys(clock_us, keys));
     return {};
   }
   // One extra row is read to learn the next deadline.

@@ -128,7 +128,8 @@ MergedCursor::MergedCursor(MemtableLayers::Stack stack, const Engine& engine, Fa
 
 MergedCursor::~MergedCursor() {
   ReportStretch();
-  if (spare_ != nullptr) *spare_ = {std::move(rocksdb_).Release(), stack_.layers.back()->number};
+  if (spare_ == nullptr || rocksdb_.failed()) return;  // it may repeat its error in another range
+  *spare_ = {std::move(rocksdb_).Release(), stack_.layers.back()->number};
 }
 
 void MergedCursor::Next() {

@@ -16,9 +16,8 @@
 namespace quorate::storage {
 namespace {
 
-// These decide what commands do, so they can never change.
+// This decides what commands do, so it can never change.
 constexpr std::uint64_t kMarkIntervalUs = 1'000'000;
-constexpr std::size_t kMaxRemovedMarks = 1'000;
 
 // During a backlog, each round of steps removes what was written since the last round, and this
 // many steps more. Writes wait behind a round, so it is kept short.

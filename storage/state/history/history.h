@@ -21,6 +21,9 @@ class CompactHistory;
 
 namespace quorate::storage {
 
+// By one command. This decides what commands do, so it can never change.
+inline constexpr std::size_t kMaxRemovedMarks = 1'000;
+
 // The caller checks permissions and the feature version. Applier thread only.
 class History {
  public:

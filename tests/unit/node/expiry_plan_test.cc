@@ -67,13 +67,15 @@ class ExpiryPlanTest : public RangeCommandTest {
   }
   // Runs one round, and returns the first keys that remain.
   Names Round(const std::vector<HeldRenewal>& held, std::uint64_t lag_us = 10) {
-    Execute(server::PlanExpiry(*db_, kDeadline + lag_us, held), kDeadline + lag_us);
+    Execute(server::PlanExpiry(*db_, kDeadline + lag_us, held, guard_), kDeadline + lag_us);
     return AllKeys();
   }
   void ExpectKeysAndLeases(std::size_t count) {
     EXPECT_EQ(db_->View()->Keys("", "", 10'000).value().size(), count);
     EXPECT_EQ(db_->sessions().leases, count);
   }
+
+  server::DamageGuard guard_;
 };
 
 TEST_F(ExpiryPlanTest, OnlyATimelyRenewalSparesAKey) {
@@ -106,8 +108,8 @@ TEST_F(ExpiryPlanTest, NothingIsProposedIfNothingIsDueOrAllIsSpared) {
   AddKey("k");
   AddLease(1, "l");
   const std::vector held = {OfKey("k"), OfLease(1), OfSession(AddSession("s"))};
-  for (const auto& plan :
-       {server::PlanExpiry(*db_, kDeadline - 1, {}), server::PlanExpiry(*db_, kDeadline, held)}) {
+  for (const auto& plan : {server::PlanExpiry(*db_, kDeadline - 1, {}, guard_),
+                           server::PlanExpiry(*db_, kDeadline, held, guard_)}) {
     EXPECT_TRUE(plan.commands.empty());
     EXPECT_FALSE(plan.more);
   }
@@ -141,7 +143,7 @@ TEST_F(ExpiryPlanTest, LeasesMayBeNamedInAnyOrder) {
 
 TEST_F(ExpiryPlanTest, RoundsGrowWithTheLag) {
   AddKeysAndLeases(4'100);
-  EXPECT_TRUE(server::PlanExpiry(*db_, kDeadline, {}).more);
+  EXPECT_TRUE(server::PlanExpiry(*db_, kDeadline, {}, guard_).more);
   Round({});
   ExpectKeysAndLeases(3'100);
   Round({}, kSecond / 4);
@@ -159,7 +161,7 @@ TEST_F(ExpiryPlanTest, RoundsOfLongKeysGrowToo) {
 
 TEST_F(ExpiryPlanTest, AStepStopsAtItsShareOfTheBytes) {
   for (const char* key : {"a", "b", "c"}) AddKey(key, std::string(100, 'v'));
-  server::ExpiryPlan plan = server::PlanExpiry(*db_, kDeadline, {});
+  server::ExpiryPlan plan = server::PlanExpiry(*db_, kDeadline, {}, guard_);
   plan.commands.at(0).mutable_expire()->set_max_bytes(150);
   Execute(plan, kDeadline);
   EXPECT_EQ(AllKeys(), Names{"c"});
@@ -170,7 +172,7 @@ TEST_F(ExpiryPlanTest, FeatureVersion15NamesNothingAndWaitsForQueuedRenewals) {
   AddKey("k");
   AddLease(1, "l");
   const std::uint64_t session = AddSession("s");
-  for (const wire::Command& command : server::PlanExpiry(*db_, kDeadline, {}).commands) {
+  for (const wire::Command& command : server::PlanExpiry(*db_, kDeadline, {}, guard_).commands) {
     EXPECT_EQ(command.expire().ByteSizeLong() + command.expire_leases().ByteSizeLong(), 0U);
   }
   EXPECT_EQ(Round({OfKey("k"), OfLease(1), OfSession(session)}), (Names{"k", "l", "s"}));
@@ -184,7 +186,7 @@ TEST_F(ExpiryPlanTest, FeatureVersion15SeesAQueuedRenewalBehindThoseInTheLog) {
   std::vector held = {OfKey(Numbered(1'001)), OfLease(1'001)};
   for (std::uint64_t id = 1; id <= 1'000; ++id)
     held.insert(held.end(), {InLog(OfKey(Numbered(id))), InLog(OfLease(id))});
-  const server::ExpiryPlan plan = server::PlanExpiry(*db_, kDeadline, held);
+  const server::ExpiryPlan plan = server::PlanExpiry(*db_, kDeadline, held, guard_);
   for (std::uint64_t id = 1; id <= 1'000; ++id) {
     wire::Command keep;
     keep.mutable_keep_lease()->set_id(id);

@@ -128,6 +128,16 @@ TEST(SessionKeeper, LooksWhileThereAreSessionsAndProposesOneAtATime) {
   EXPECT_EQ(keeper.NextLook(), raft::Time::max()) << "until it leads again";
 }
 
+TEST(SessionKeeper, WorkThatWaitsForARepairStartsNoRound) {
+  SessionKeeper keeper;
+  keeper.Lead(2, 0, At(0));
+  const storage::SessionStats unfinished{.ending = 1, .history_backlog = true};
+  ASSERT_TRUE(keeper.Look(2, unfinished, At(1'500'000)));
+  ASSERT_EQ(keeper.Propose(2, {.defers = true}, unfinished, At(1'500'000)).size(), 1U);
+  keeper.Proposed(/*executed=*/true, unfinished, At(1'510'000));
+  EXPECT_EQ(keeper.NextLook(), At(1'500'000) + SessionKeeper::kLookEvery);
+}
+
 TEST(SessionKeeper, ProposesTheEndOfKeysBesideThatOfSessions) {
   SessionKeeper keeper;
   keeper.Lead(2, 0, At(0));

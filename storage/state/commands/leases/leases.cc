@@ -340,7 +340,8 @@ Status Leases::Expire(const wire::ExpireLeases& command, const MutationContext& 
     End(removal, context);
   }
   if (!removals->empty()) WriteCount(context.keys);
-  if (named) QUORATE_RETURN_IF_ERROR(HasDue(context.clock_us, context.keys));  // raises the bound
+  // This only raises next_deadline_us_, so damage in the index must not fail the command.
+  if (named) static_cast<void>(HasDue(context.clock_us, context.keys));
   return {};
 }
 
