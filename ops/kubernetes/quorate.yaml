@@ -85,6 +85,9 @@ spec:
             - name: NAMESPACE
               valueFrom:
                 fieldRef: {fieldPath: metadata.namespace}
+            - name: POD_IPS
+              valueFrom:
+                fieldRef: {fieldPath: status.podIPs}
             - name: QUORATE_HTTP_ALLOWED_HOSTS  # the names of the service and its pods
               value: >-
                 quorate, quorate.$(NAMESPACE), quorate.$(NAMESPACE).svc, quorate.$(NAMESPACE).svc.cluster.local,
@@ -108,9 +111,11 @@ spec:
               id=$((${HOSTNAME##*-} + 1)) tls=/etc/quorate/tls
               if [ -n "$FOUNDING" ]; then set -- --bootstrap --cluster "$MEMBERS"; else set -- --join "$JOIN"; fi
               if [ "$FOUNDING" = restore ]; then set -- "$@" --restore /data/restore.backup; fi
+              # [::] serves both families, but images before 0.21.0 cannot open it on a machine without IPv6.
+              case $POD_IPS in *:*) any='[::]' ;; *) any=0.0.0.0 ;; esac
               exec quorated --id $id "$@" \
-                --data-dir /data/quorate --peer-addr 0.0.0.0:7101 --http-addr 0.0.0.0:7201 --http-api \
-                --client-addr 0.0.0.0:7001 --advertise-client-addr "$HOSTNAME.quorate.$NAMESPACE.svc:7001" \
+                --data-dir /data/quorate --peer-addr "$any:7101" --http-addr "$any:7201" --http-api \
+                --client-addr "$any:7001" --advertise-client-addr "$HOSTNAME.quorate.$NAMESPACE.svc:7001" \
                 --tls-authority $tls/authority.crt --tls-certificate $tls/member$id.crt --tls-key $tls/member$id.key
           ports:
             - {name: clients, containerPort: 7001}

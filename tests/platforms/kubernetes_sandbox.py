@@ -43,7 +43,11 @@ class Network:
 
 
 IPV4 = Network("IPv4 only", ("10.0.0.",), "10.96.0.0/24")
-NETWORKS = (IPV4,)
+NETWORKS = (
+    IPV4,
+    Network("IPv6 only", ("fd00:1::",), "fd00:96::/112"),
+    Network("dual stack", ("10.0.0.", "fd00:1::"), "10.96.0.0/24,fd00:96::/112"),
+)
 
 
 def install_programs(directory: Path) -> None:
