@@ -212,15 +212,18 @@ void Server::CreateForwardingProbe() {
 
 void Server::CreateComponents() {
   const storage::Identity& identity = recovered_.directory->identity();
-  const PeerIdentity self{.cluster_id = identity.cluster_id,
-                          .node_id = options_.id,
-                          .uuid = identity.uuid,
-                          .client_address = options_.advertised_client_address.ToString(),
-                          .origin = identity.origin,
-                          .boot_history = recovered_.evidence.boot_history,
-                          .etcd_url = options_.etcd.url(),
-                          .feature_hold = options_.replica.raft.feature_hold,
-                          .listen_address = options_.peer_address};
+  const auto listed = options_.cluster.find(options_.id);
+  const PeerIdentity self{
+      .cluster_id = identity.cluster_id,
+      .node_id = options_.id,
+      .uuid = identity.uuid,
+      .client_address = options_.advertised_client_address.ToString(),
+      .origin = identity.origin,
+      .boot_history = recovered_.evidence.boot_history,
+      .etcd_url = options_.etcd.url(),
+      .feature_hold = options_.replica.raft.feature_hold,
+      .listen_address = options_.peer_address,
+      .listed_address = listed == options_.cluster.end() ? HostPort() : listed->second};
   client_addresses_[options_.id] = self.client_address;
   const std::string urls_path = recovered_.directory->path() + "/" + EtcdUrls::kFileName;
   etcd_urls_ = EtcdUrls(storage::ReadChecksummedText(*recovered_.files, urls_path).value_or(""));

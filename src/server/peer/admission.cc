@@ -4,7 +4,29 @@
 
 #include <algorithm>
 
+#include "src/format/member_move.h"
+#include "src/server/peer/peer_transport.h"
+
 namespace quorate::server {
+namespace {
+
+bool IsLoopbackHost(const HostPort& address) {
+  return address.host.starts_with("127.") || address.host == "::1" || address.host == "localhost";
+}
+
+// A member behind a name, a proxy or NAT always listens at another address than its recorded one,
+// so a move needs more evidence. Usually, another member reaches it elsewhere. A sole voter has
+// only its own --cluster, whose loopback address may still be the target of a proxy.
+bool IsRenumberedSoleVoter(const peer::PeerHello& hello, const PeerIdentity& self,
+                           const KnownMembers& known) {
+  const auto recorded = ParseHostPort(hello.peer_address());
+  const HostPort& listed = self.listed_address;
+  return known.active.voters.incoming.size() == 1 && recorded && *recorded != listed &&
+         listed == self.listen_address && listed.ToString() == hello.listen_address() &&
+         (!IsLoopbackHost(listed) || IsLoopbackHost(*recorded));
+}
+
+}  // namespace
 
 void PeerAdmission::OnAdmitted(const peer::PeerHello& hello) {
   newest_configuration_ = std::max(newest_configuration_, hello.configuration_index());
@@ -46,9 +68,8 @@ HandshakeRejection DescribeUnconfirmed(const peer::PeerHello& hello, const std::
           fmt::format("node {} cannot reach node {} at {}", hello.to(), hello.from(), dialled)};
 }
 
-// A member behind a name, a proxy or NAT listens at another address than its recorded one, so that
-// difference is no reason to advise a move.
-std::string AdviceForUnconfirmed(peer::Refusal refusal, const peer::PeerHello& hello) {
+std::string AdviceForUnconfirmed(peer::Refusal refusal, const peer::PeerHello& hello,
+                                 const PeerIdentity& self, const KnownMembers& known) {
   constexpr const char* kClone =
       "stop it. To clone a cluster, restore a backup with --bootstrap --restore "
       "(docs/operations/backup-restore.md)";
@@ -56,6 +77,13 @@ std::string AdviceForUnconfirmed(peer::Refusal refusal, const peer::PeerHello& h
     return fmt::format(". This node runs on a copy of that member's data directory, so {}", kClone);
   }
   if (refusal != peer::UNCONFIRMED) return "";
+  if (IsRenumberedSoleVoter(hello, self, known)) {
+    return fmt::format(
+        ". Its own --cluster has another address. If the recorded one is outdated, run `{}`. If "
+        "node {} runs on a copy of a data directory, {}",
+        MemberMoveCommand(hello.from(), self.listed_address.ToString(), /*voters=*/1), hello.from(),
+        kClone);
+  }
   return fmt::format(
       ". This node listens on {}. If this lasts, check that DNS, firewalls and proxies lead there "
       "(docs/operations/membership.md). If node {} runs on a copy of a data directory, {}",

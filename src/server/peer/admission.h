@@ -51,6 +51,7 @@ bool HasLaterConfiguration(const peer::PeerHello& hello, const KnownMembers& kno
 HandshakeRejection DescribeUnconfirmed(const peer::PeerHello& hello, const std::string& dialled,
                                        bool duplicate);
 // The advice that the sender of `hello` appends to such a rejection. Empty for other refusals.
-std::string AdviceForUnconfirmed(peer::Refusal refusal, const peer::PeerHello& hello);
+std::string AdviceForUnconfirmed(peer::Refusal refusal, const peer::PeerHello& hello,
+                                 const PeerIdentity& self, const KnownMembers& known);
 
 }  // namespace quorate::server

@@ -263,7 +263,9 @@ void PeerLane::OnVerdict(const peer::PeerHelloReply& reply) {
   if (trusted_) ObeyRefusal(reply, context_.events);
   if (reply.refusal() != peer::NONE) {
     backoff_ = kMaxBackoff;
-    const std::string reason = reply.message() + AdviceForUnconfirmed(reply.refusal(), hello_);
+    const std::string reason =
+        reply.message() +
+        AdviceForUnconfirmed(reply.refusal(), hello_, context_.self, context_.events.Members());
     return GiveUp("rejected: " + reason, RejectionOf(reply.refusal(), reason));
   }
   if (const auto valid = ValidateHelloReply(peer_, reply, context_.events.Members()); !valid) {

@@ -57,6 +57,7 @@ struct PeerIdentity {
   std::string etcd_url{};          // empty if the etcd port is off
   std::uint32_t feature_hold = 0;  // as in raft::Options
   HostPort listen_address{};       // --peer-addr
+  HostPort listed_address{};       // this node's entry in --cluster, if any
 };
 
 // The transport's callbacks into the node. They run on the event loop thread, and never from within
