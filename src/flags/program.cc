@@ -14,6 +14,7 @@
 #include "src/flags/empty_values.h"
 #include "src/flags/environment.h"
 #include "src/flags/help_layout.h"
+#include "src/flags/kept_input.h"
 #include "src/flags/text_file.h"
 
 namespace quorate {
@@ -155,7 +156,7 @@ void Program::ApplyEnvironment() {
 }
 
 void Program::ApplyFile(const std::string& path) {
-  const Parsed<std::string> bytes = ReadConfigFile(path);
+  const Parsed<std::string> bytes = ReadConfigFile(KeepInput(path));
   if (!bytes) return RecordError("--config", path + " " + bytes.error());
   const auto decoded = DecodeText(*bytes);
   if (!decoded) return RecordError("--config", path + " " + decoded.error());

@@ -10,6 +10,7 @@
 //   completion.h     the shell completion script
 //   environment.h    the known variables
 //   text_file.h      the encodings of files that users supply
+//   kept_input.h     copies of inputs that can be read only once
 #pragma once
 
 #include <map>

@@ -1,5 +1,6 @@
 #include "src/server/serve.h"
 
+#include <fcntl.h>
 #include <pthread.h>
 #include <sysexits.h>
 #include <unistd.h>
@@ -9,8 +10,10 @@
 #include <cstdlib>
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "client/common/scratch_directory.h"
+#include "src/flags/kept_input.h"
 #include "src/memory/heap_trimmer.h"
 #include "src/server/config/command_line.h"
 #include "src/server/config/descriptor_plan.h"
@@ -20,18 +23,41 @@
 namespace quorate::server {
 namespace {
 
-// Keeps the program, its arguments and the process ID. To the data and the peers, it is a crash.
-[[noreturn]] void RestartProcess(char** argv, const std::string& why, const Logger& log) {
+// Other threads still run, so the directory's lock and the ports stay open until the exec. Linux
+// before 5.11 can only close them now.
+void CloseOnExec(unsigned first, unsigned last) {
+  if (first <= last && close_range(first, last, CLOSE_RANGE_CLOEXEC) != 0) {
+    close_range(first, last, 0);
+  }
+}
+
+// `kept` is in ascending order.
+void PassOnOnly(const std::vector<int>& kept) {
+  unsigned first = STDERR_FILENO + 1;
+  for (const int descriptor : kept) {
+    CloseOnExec(first, static_cast<unsigned>(descriptor) - 1);
+    fcntl(descriptor, F_SETFD, 0);
+    first = static_cast<unsigned>(descriptor) + 1;
+  }
+  CloseOnExec(first, ~0U);
+}
+
+void KeepTlsInputs(tls::Files& files) {
+  for (std::string* path : {&files.ca, &files.certificate, &files.key}) {
+    if (!path->empty() && *path != "-") *path = KeepInput(*path);  // Here, "-" is not stdin.
+  }
+}
+
+// Keeps the program, its arguments, the `inputs` that they name, and the process ID. To the data
+// and the peers, it is a crash.
+[[noreturn]] void RestartProcess(char** argv, const std::vector<int>& inputs,
+                                 const std::string& why, const Logger& log) {
   log.Error("restarting the process", {{"reason", why}});
   log.Flush();
   sigset_t none;
   sigemptyset(&none);
   pthread_sigmask(SIG_SETMASK, &none, nullptr);  // The new program inherits the mask.
-  // Other threads still run, so the directory's lock and the ports stay open until the exec. Linux
-  // before 5.11 can only close them now.
-  if (close_range(STDERR_FILENO + 1, ~0U, CLOSE_RANGE_CLOEXEC) != 0) {
-    close_range(STDERR_FILENO + 1, ~0U, 0);
-  }
+  PassOnOnly(inputs);
   execv("/proc/self/exe", argv);
   std::abort();
 }
@@ -54,13 +80,16 @@ void PrintBanner(const std::string& banner, LogFormat format, const Logger& log)
 }  // namespace
 
 int Serve(ServerOptions options, int argc, char** argv, std::size_t files, Logger& log) {
+  KeepTlsInputs(options.tls.files);
+  KeepTlsInputs(options.etcd.tls.files);
+  const std::vector<int> inputs = DescriptorsOfArguments();
   if (!options.log_file.empty()) {
     if (const auto why = log.WriteTo(options.log_file)) {
       std::fprintf(stderr, "quorated: --log-file: %s\n", why->message.c_str());
       return ExitCodeOfFailure(why->code);
     }
   }
-  options.restart = [&](const std::string& why) { RestartProcess(argv, why, log); };
+  options.restart = [&](const std::string& why) { RestartProcess(argv, inputs, why, log); };
   FitToFileLimit(files, options, log);
   storage::TableDescriptors::OfProcess().SetLimits(options.table_descriptors);
   options.reload = [&, argc] {
