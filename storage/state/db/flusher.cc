@@ -162,9 +162,6 @@ Status Flusher::Flush() {
   const raft::Position target = layers_->applied();
   const MutexLock lock(mutex_);
   while (flushed().index < target.index) {
-    if (layers_->has_abandoned_entry()) {
-      return Fail(ErrorCode::kCorrupt, "cannot flush the database after a command has failed");
-    }
     Freeze();
     QUORATE_RETURN_IF_ERROR(FlushOnce());
   }

@@ -27,6 +27,18 @@ std::uint64_t CountOlderLayers(const std::vector<std::shared_ptr<const Layer>>& 
   return bytes;
 }
 
+std::shared_ptr<Layer> CopyLayerAt(const Layer& layer, raft::Index index) {
+  auto copy = std::make_shared<Layer>(layer.number);
+  for (const Family family : {Family::kRecords, Family::kRows}) {
+    for (const Memtable::Key* key : layer[family].keys()) {
+      if (const Memtable::Version* version = key->At(index)) {
+        (*copy)[family].Put(key->text(), key->hash, version->at, version->stored(), 0);
+      }
+    }
+  }
+  return copy;
+}
+
 }  // namespace
 
 MemtableLayers::MemtableLayers(raft::Position applied, std::uint64_t max_retained_bytes,
@@ -73,14 +85,18 @@ void MemtableLayers::WriteAhead(std::span<const StoredChange> changes, raft::Ind
   written_ahead_ = true;
 }
 
+// A memtable cannot remove a key, so a copy replaces the layer. Only the caller changes or freezes
+// that layer, so the copy needs no lock, and readers do not wait for it.
 void MemtableLayers::AbandonEntry() {
+  std::shared_ptr<Layer> tainted;  // destroyed after the lock is released
+  {
+    const MutexLock lock(mutex_);
+    if (!std::exchange(written_ahead_, false)) return;
+    tainted = active_;
+  }
+  std::shared_ptr<Layer> clean = CopyLayerAt(*tainted, applied_.Get().index);
   const MutexLock lock(mutex_);
-  abandoned_ = written_ahead_;
-}
-
-bool MemtableLayers::has_abandoned_entry() const {
-  const MutexLock lock(mutex_);
-  return abandoned_;
+  active_ = std::move(clean);
 }
 
 void MemtableLayers::Put(std::span<const StoredChange> changes, raft::Index at,
@@ -136,7 +152,7 @@ bool MemtableLayers::Freeze() {
   if (frozen() != nullptr) return false;
   const MutexLock batch(batch_mutex_);
   const MutexLock lock(mutex_);
-  if (frozen_ != nullptr || abandoned_) return false;
+  if (frozen_ != nullptr) return false;
   active_->last = applied_.Get();
   (*active_)[Family::kRows].Put(kAppliedKey, active_->last.index, EncodePosition(active_->last), 0);
   frozen_ = std::exchange(active_, std::make_shared<Layer>(active_->number + 1));

@@ -77,16 +77,15 @@ class MemtableLayers {
   void Write(std::span<const StoredChange> changes, raft::Position position);
   // Adds some changes of the entry at `index`, which only the writer sees until the next Write().
   void WriteAhead(std::span<const StoredChange> changes, raft::Index index);
-  // Reports that the current entry has failed. If it has written ahead, the active layer holds a
-  // part of it and must never reach the disk.
+  // Removes what the current entry has written ahead, because it has failed. Call it during the
+  // batch. The layers can then be flushed, but accept no further entry.
   void AbandonEntry();
-  bool has_abandoned_entry() const;
   // For the writer only. The spans describe the layers and RocksDB together, as the writer sees
   // them.
   EmptySpans& EmptySpansOf(Family family) { return empty_spans_[static_cast<std::size_t>(family)]; }
 
-  // Freezes the active layer. Returns false if it has an abandoned entry, or if another layer is
-  // still frozen. In the latter case it does not wait for the batch.
+  // Freezes the active layer. If another layer is still frozen, it returns false without waiting
+  // for the batch.
   bool Freeze() QUORATE_EXCLUDES(batch_mutex_);
   std::shared_ptr<const Layer> frozen() const;
   // Called before and after RocksDB ingests the frozen layer, respectively.
@@ -196,7 +195,6 @@ class MemtableLayers {
   const std::uint64_t max_retained_bytes_;
   const std::uint64_t max_checked_bytes_;
   bool written_ahead_ QUORATE_GUARDED_BY(mutex_) = false;
-  bool abandoned_ QUORATE_GUARDED_BY(mutex_) = false;
   std::shared_ptr<Layer> active_ QUORATE_GUARDED_BY(mutex_) = std::make_shared<Layer>(1);
   std::shared_ptr<const Layer> frozen_ QUORATE_GUARDED_BY(mutex_);
   std::list<ViewState> views_ QUORATE_GUARDED_BY(mutex_);  // oldest first

@@ -194,9 +194,15 @@ TEST(WriteAhead, IsVisibleOnlyToTheWriterUntilTheEntryEnds) {
 
 TEST(WriteAhead, APartOfAFailedEntryIsNeverFlushed) {
   MemtableLayers layers({}, 0);
-  layers.WriteAhead(PutOf("part"), 1);
+  layers.Write(PutOf("applied"), {1, 1});
+  layers.WriteAhead(PutOf("part"), 2);
+  layers.WriteAhead(std::vector<StoredChange>{{.key = "new", .stored = "part"}}, 2);
   layers.AbandonEntry();
-  EXPECT_FALSE(layers.Freeze());
+  ASSERT_TRUE(layers.Freeze());
+  EXPECT_EQ(layers.frozen()->last.index, 1U);
+  const Memtable& records = (*layers.frozen())[Family::kRecords];
+  ASSERT_EQ(records.keys().size(), 1U);
+  EXPECT_EQ(records.keys()[0]->newest->stored(), "applied");
 }
 
 TEST(RetainedLayers, ScansAndReplicaChecksHaveSeparateLimits) {
