@@ -176,6 +176,17 @@ TEST(RetryPolicy, RetriesANodesTimeoutOnlyForReadsWithTimeLeftOrOtherNodesToAsk)
   EXPECT_EQ(AfterFirstRefusal(kWatch, timeout), Action::kRetryNow);
 }
 
+TEST(RetryPolicy, AsksTheNamedLeaderForAnUnknownOutcomeOnlyIfResendingIsSafe) {
+  Error unknown = ErrorOf(ErrorCode::kDeadline, ErrorClass::kUnknown);
+  EXPECT_EQ(AfterFirstRefusal(kSessionWrite, unknown), Action::kFail);
+  unknown.leader.node = 2;
+  EXPECT_EQ(AfterFirstRefusal(kPlainWrite, unknown), Action::kFail);
+  RetryProgress progress = NewProgress();
+  EXPECT_EQ(NewPolicy().OnRefusal(kSessionWrite, progress, unknown, false).action,
+            Action::kRetryNow);
+  EXPECT_TRUE(progress.maybe_executed);
+}
+
 TEST(RetryPolicy, NeverBacksOffAfterARefusalIfEachNodeIsAskedOnce) {
   RetryProgress exhausted;
   EXPECT_EQ(NewPolicy().OnRefusal(kWatch, exhausted, ErrorOf(ErrorCode::kOverloaded), false).action,
