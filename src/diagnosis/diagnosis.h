@@ -10,6 +10,7 @@
 //   stall_rules.cc      processes that stall
 //   node_rules.cc       leadership, lagging nodes, disks
 //   thread_rules.cc     stalled threads, and data directories that are gone
+//   corruption_rules.cc  corrupt databases, and their repair
 //   replica_rules.cc    replicas whose data differs
 //   partition_rules.cc  isolated nodes, partitions, cut and one-way links
 //   link_traffic.h      TCP's statistics of a link, second by second

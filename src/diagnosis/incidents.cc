@@ -155,6 +155,28 @@ void AddRejectingStates(const Histories& nodes, Incidents& incidents) {
   }
 }
 
+// A quick repair leaves only the sample with "repaired", which older releases do not record.
+void AddCorruptions(const NodeHistory& node, Incidents& incidents) {
+  constexpr double kFlagMs = 1000;
+  const auto is_corrupt = [](const Sample& sample) {
+    return sample.json->contains("corruption") || sample.json->contains("state_lost");
+  };
+  std::vector<Period> periods;
+  for (const Sample& sample : node.samples()) {
+    if (!is_corrupt(sample) && !sample.json->contains("repaired")) continue;
+    periods.push_back({sample.ago + kFlagMs, sample.ago, &sample == &node.samples().front()});
+  }
+  std::vector<Series> all = GroupIntoSeries(periods, kFlagMs, HistoryStartOf(node));
+  if (!all.empty() && is_corrupt(node.samples().back())) all.pop_back();
+  for (const Series& series : all) {
+    incidents.push_back(MakeIncident(
+        Kind::kDatabaseCorrupt,
+        NameNodes({node.id()}) +
+            " had a corrupt database. Its disk may be failing, so check it (dmesg, smartctl)",
+        {node.id()}, series.period));
+  }
+}
+
 void AddReplicationStalls(const Histories& nodes, const NodeHistory& node, Incidents& incidents) {
   for (const ReplicationStall& stall : ReplicationStallsOf(nodes, node)) {
     if (stall.current) continue;
@@ -333,6 +355,7 @@ std::vector<Incident> EndedIncidents(const Histories& nodes) {
     AddRestarts(nodes, node, current, incidents);
     AddStalls(nodes, node, current, incidents);
     AddReplicationStalls(nodes, node, incidents);
+    AddCorruptions(node, incidents);
   }
   AddRejectingStates(nodes, incidents);
   for (const Replay& replay : kReplays) AddReplayed(nodes, replay, incidents);

@@ -167,7 +167,9 @@ class Replica final : private Applier::Listener,
   // A client's read has met corruption.
   void OnCorruptRead(const std::string& why);
   void SetLeaderIntact(bool intact) { repair_.SetLeaderIntact(intact); }
-  // The database cannot be kept, and others have copies. It starts again with an empty one.
+  void SetPeersCorrupt(bool corrupt) { repair_.SetPeersCorrupt(corrupt); }
+  // Restarts with an empty database, because the corrupt one must make room and others have copies.
+  // On a completely full disk it returns, and the node keeps voting.
   void RebuildState(const std::string& why);
   // The cluster goes on without this data directory for good, as its log says, or a peer.
   void Removed(const std::string& why);
@@ -210,7 +212,7 @@ class Replica final : private Applier::Listener,
   void OnApplied(const std::vector<storage::Applied>& results) override;
   void OnInternalWriteDone(WriteStatus status) override { expiry_.OnCommandDone(status); }
   void OnSnapshotInstalled(raft::Index index) override;
-  void OnApplyFailed(const storage::Error& error) override { repair_.OnApplyFailed(error); }
+  void OnApplyFailed(const storage::Error& error) override;
   void OnLogCorrupt(const std::string& reason) override { Quarantine(reason); }
   void OnDatabaseWrong(const std::string& reason) override;
   void OnDatabaseRepaired() override { repair_.OnReplaced(); }
@@ -221,6 +223,7 @@ class Replica final : private Applier::Listener,
   bool MayApply() const;
   void CheckDisk(raft::Time now);
   void CheckMembership();
+  void RestartWithoutDatabase(const std::string& why, const storage::Status& marked);
   void MaybeFinishShutdown();
 
   const ReplicaOptions options_;

@@ -31,8 +31,8 @@ enum class WorkerQueue {
   kUrgent,    // short reads that must not wait behind the scans in kRead
 };
 
-// The outcome of a write. With any status other than kApplied, the write has certainly not been
-// executed.
+// The outcome of a write. With any status other than kApplied and kUnknown, the write has certainly
+// not been executed.
 enum class WriteStatus {
   kApplied,
   kNotLeader,
@@ -42,6 +42,7 @@ enum class WriteStatus {
   kFrozen,           // the cluster is frozen (raft::Configuration::frozen)
   kSuperseded,       // another leader's entry took its place
   kShuttingDown,
+  kUnknown,  // it is in the log, but this node will not apply that entry itself
 };
 
 struct WriteResult {

@@ -11,6 +11,9 @@
 namespace quorate::server {
 namespace {
 
+// A flush also writes RocksDB's manifest and the recent changes for watches.
+constexpr std::uint64_t kFlushOverheadBytes = 1 << 20;
+
 // Returns the highest index in [first, last] that at least `keep` bytes of log follow, or `first`.
 // It uses a binary search, because only the log knows the sizes of its entries.
 raft::Index LastIndexKeeping(const storage::Log& log, raft::Index first, raft::Index last,
@@ -39,12 +42,13 @@ struct LogRetention::Check {
 
   // Results, set by Measure().
   DiskUsage usage;
+  std::uint64_t applied_bytes_unflushed = 0;
   raft::Position compact_to;
   bool compacts_pinned = false;
   raft::Index prefer_snapshot_below = 0;  // for a follower below it, a snapshot is cheaper
 };
 
-void LogRetention::StartCheck(bool keep_log) {
+void LogRetention::StartCheck() {
   if (checking_) return;
   checking_ = true;
   deps_.disk.BeginCheck();
@@ -53,7 +57,7 @@ void LogRetention::StartCheck(bool keep_log) {
   check->log_start = deps_.core.log().start().index;
   check->needed = NeededByFollowers();
   check->pinned = PinnedBySnapshots();
-  check->keep_log = keep_log && !check->disk_full;
+  check->keep_log = deps_.repair.NeedsLog() && !check->disk_full;
   check->pin_above_bytes = deps_.disk.FreeBytesNeeded() + limits_.log_max_bytes;
   deps_.host.Run(
       WorkerQueue::kPrepare,
@@ -78,6 +82,8 @@ void LogRetention::Measure(Check& check, const storage::StateMachine& state) con
   usage.lacks_inodes = storage::LacksInodes(deps_.directory.log_path());
   if (!free) usage.directory_error = free.error().message;
   usage.log_bytes_unflushed = log.BytesAfter(usage.flushed);
+  check.applied_bytes_unflushed =
+      Minus(usage.log_bytes_unflushed, log.BytesAfter(state.applied().index));
 
   const raft::Index start = check.log_start;
   raft::Index limit = std::max(usage.flushed, start);
@@ -101,7 +107,10 @@ void LogRetention::OnChecked(Check& check) {
   DiskSpaceMonitor& disk = deps_.disk;
   check.usage.snapshot_bytes = deps_.sender.kept_bytes();
   disk.FinishCheck(std::move(check.usage));
-  if (check.compacts_pinned) {
+  applied_bytes_unflushed_ = check.applied_bytes_unflushed;
+  // This is decided only now, because the corruption may have been found during the check.
+  const bool may_compact = !deps_.repair.LogMayBeLastCopy();
+  if (may_compact && check.compacts_pinned) {
     deps_.reporter.WarnOnce(
         "compacting log entries that a follower needs after its snapshot, because disk space is "
         "low. The follower must fetch another snapshot, and this repeats until a transfer finishes "
@@ -111,7 +120,9 @@ void LogRetention::OnChecked(Check& check) {
   core.PreferSnapshotBelow(std::min(check.prefer_snapshot_below, applied));
   // Entries that are not written yet may be about to replace those that the check saw on the disk.
   const bool current = check.compact_to.index <= applied && core.log().Matches(check.compact_to);
-  if (check.compact_to.index > core.log().start().index && current) Compact(check.compact_to);
+  if (may_compact && current && check.compact_to.index > core.log().start().index) {
+    Compact(check.compact_to);
+  }
   disk.UpdateDatabaseFull();
 
   // A flush also helps when space is short: more of the log can be compacted, and deletes shrink
@@ -119,12 +130,15 @@ void LogRetention::OnChecked(Check& check) {
   const bool needs_space = disk.out_of_space() || disk.database_full();
   const std::uint64_t unflushed = disk.usage().log_bytes_unflushed;
   const bool frees_space = needs_space && unflushed > 0 && disk.usage().free_bytes > unflushed;
-  if (unflushed >= limits_.flush_bytes || frees_space) FlushDatabase();
+  const bool applies = !core.apply_stopped();
+  if (applies && (unflushed >= limits_.flush_bytes || frees_space)) FlushDatabase();
   if (needs_space) deps_.applier.state().ReclaimSpace();
   // Changes to access control are flushed early. Otherwise a node that restarts without a quorum
   // would reject the affected users until it has one.
   const auto access = deps_.applier.state().access();
-  if (access != nullptr && access->index > disk.usage().flushed && !disk.full()) FlushDatabase();
+  const bool access_changed = access != nullptr && access->index > disk.usage().flushed;
+  if (applies && access_changed && !disk.full()) FlushDatabase();
+  FlushCorruptDatabase();
 
   const bool lacks_spare =
       disk.IsOutOfSpace(DiskSpaceMonitor::Consumer::kNextSegment) || deps_.log.WantsSpare();
@@ -192,9 +206,27 @@ void LogRetention::Compact(raft::Position start) {
       });
 }
 
+void LogRetention::OnApplyStopped() {
+  corrupt_flushes_ = {};
+  FlushCorruptDatabase();
+}
+
+// A restart has empty caches, so its replay may fail at an entry that this process has applied. All
+// later writes would then be unreadable.
+void LogRetention::FlushCorruptDatabase() {
+  if (!deps_.repair.MayBeCorrupt()) {
+    corrupt_flushes_ = {};
+    return;
+  }
+  const storage::StateMachine& state = deps_.applier.state();
+  const bool fits = deps_.disk.usage().free_bytes > applied_bytes_unflushed_ + kFlushOverheadBytes;
+  if (flushing_ || !fits || state.flushed().index >= state.applied().index) return;
+  if (corrupt_flushes_.TakeTurn(deps_.host.Now())) FlushDatabase();
+}
+
 // The flush does not run on the apply queue, so entries continue to be applied.
 void LogRetention::FlushDatabase() {
-  if (flushing_ || deps_.core.apply_stopped()) return;
+  if (flushing_) return;
   flushing_ = true;
   auto status = std::make_shared<storage::Status>();
   deps_.host.Run(

@@ -11,6 +11,8 @@
 #include "src/node/data_dir/disk_space_monitor.h"
 #include "src/node/host/host.h"
 #include "src/node/host/reporter.h"
+#include "src/node/repair/database_repair.h"
+#include "src/node/repair/flush_schedule.h"
 #include "src/node/snapshot/snapshot_transfer.h"
 #include "storage/log/log.h"
 
@@ -43,6 +45,7 @@ class LogRetention {
     const Applier& applier;
     const SnapshotSender& sender;
     const SnapshotReceiver& receiver;
+    const DatabaseRepair& repair;
     DiskSpaceMonitor& disk;
     Reporter& reporter;
     Listener& listener;
@@ -50,9 +53,10 @@ class LogRetention {
 
   LogRetention(const Limits& limits, const Deps& deps) : limits_(limits), deps_(deps) {}
 
-  // Starts a disk check, unless one is running. With `keep_log`, it compacts only for lack of
-  // space.
-  void StartCheck(bool keep_log);
+  // Starts a disk check, unless one is running.
+  void StartCheck();
+  // Makes the applied state durable, because a restart might not reach it again.
+  void OnApplyStopped();
   // Creates the next log segment ahead of time. Does nothing while segments are being changed.
   void PrepareSpareSegment();
 
@@ -71,10 +75,13 @@ class LogRetention {
   raft::Index PinnedBySnapshots() const;
   bool InstallNeedsSegment() const;
   void Compact(raft::Position start);
+  void FlushCorruptDatabase();
   void FlushDatabase();
 
   const Limits limits_;
   const Deps deps_;
+  FlushSchedule corrupt_flushes_;
+  std::uint64_t applied_bytes_unflushed_ = 0;  // of the log, at the last check
   bool checking_ = false;
   bool changing_segments_ = false;  // Compact() or PrepareSpareSegment() is running
   bool flushing_ = false;

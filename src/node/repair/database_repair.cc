@@ -112,6 +112,8 @@ void DatabaseRepair::OnHealed(const std::string& finding, bool stopped_apply) {
 
 void DatabaseRepair::OnConfirmed(const std::string& finding) {
   corruption_ = finding;
+  snapshot_offered_ = false;
+  rebuild_error_.reset();
   deps_.receiver.ForgetLackOfSpace();
   deps_.reporter.Warn("found corruption in the database: " + finding);
   InformCore();
@@ -141,9 +143,44 @@ bool DatabaseRepair::IsReplacing() const {
   return rebuilder_.active() || deps_.installer.pending() || deps_.receiver.progress();
 }
 
+// A rebuild that lacked space is repeated without the pause once it has a quarter more. The pause
+// alone must also suffice, because the free space does not reflect a quota.
 bool DatabaseRepair::MayStart(raft::Time now) const {
-  return !corruption_.empty() && !rebuilder_.active() && !deps_.installer.pending() &&
-         now >= next_attempt_;
+  if (corruption_.empty() || rebuilder_.active() || deps_.installer.pending()) return false;
+  return now >= next_attempt_ ||
+         (RebuildLacksSpace() && deps_.disk.usage().free_bytes > free_before_rebuild_ / 4 * 5);
+}
+
+bool DatabaseRepair::RebuildLacksSpace() const {
+  return rebuild_error_ && rebuild_error_->code == storage::ErrorCode::kNoSpace;
+}
+
+// A replay passes through every earlier size of the database, which can approach that of the log.
+std::uint64_t DatabaseRepair::NeededBytes() const {
+  const DiskUsage& usage = deps_.disk.usage();
+  std::uint64_t bytes = usage.database_bytes;
+  if (LacksSpace()) {
+    bytes = std::max(bytes, deps_.receiver.needed_bytes());
+  } else if (RebuildLacksSpace()) {
+    bytes = std::max({bytes, usage.log.disk_bytes, free_before_rebuild_ / 4 * 5});
+  }
+  return bytes + deps_.disk.FreeBytesNeeded();
+}
+
+RepairStatus::Step DatabaseRepair::CurrentStep() const {
+  using Step = RepairStatus::Step;
+  if (rebuilder_.active() || deps_.installer.pending()) return Step::kReplaying;
+  if (LacksSpace() && leader_intact_) return Step::kNeedsSpace;
+  if (deps_.receiver.progress()) return Step::kFetching;
+  if (RebuildLacksSpace() || (HasCompleteLog() && !HasSpace())) return Step::kNeedsSpace;
+  return rebuild_error_ && (HasCompleteLog() || leader_intact_) ? Step::kRetrying
+                                                                : Step::kNeedsSource;
+}
+
+RepairStatus DatabaseRepair::status() const {
+  return {.step = CurrentStep(),
+          .needed_bytes = NeededBytes(),
+          .failure = rebuild_error_ ? rebuild_error_->message : ""};
 }
 
 bool DatabaseRepair::HasSpace() const {
@@ -158,7 +195,7 @@ bool DatabaseRepair::HasCompleteLog() const {
 
 // A replay can fail where a snapshot works, for example if the database was once much larger.
 bool DatabaseRepair::CanUseOwnLog() const {
-  return HasCompleteLog() && HasSpace() && !(rebuild_failed_ && leader_intact_);
+  return HasCompleteLog() && HasSpace() && !(rebuild_error_ && leader_intact_);
 }
 
 // The leader's database may be smaller, so the estimate counts only after a snapshot did not fit.
@@ -171,8 +208,20 @@ bool DatabaseRepair::WantsSnapshot() const {
   return NeedsPeer() && (leader_intact_ || deps_.receiver.progress());
 }
 
-// An intact member that is down must catch up from the log, because a corrupt one can take no
-// snapshot. That log must leave room for the replacement, unless it is the only intact copy.
+bool DatabaseRepair::MayBeCorrupt() const {
+  return !corruption_.empty() || confirming_ || apply_error_ ||
+         !deps_.applier.state().corruption().empty();
+}
+
+// A complete log is an intact copy. A partial one completes the copy of an intact member that is
+// down or behind, because a corrupt member cannot take a snapshot for it.
+bool DatabaseRepair::LogMayBeLastCopy() const {
+  if (!MayBeCorrupt() || (!corruption_.empty() && leader_intact_ && snapshot_offered_))
+    return false;
+  return HasCompleteLog() || (deps_.core.configuration().members.size() > 1 && !peers_corrupt_);
+}
+
+// The log must leave room for the replacement, unless LogMayBeLastCopy().
 bool DatabaseRepair::NeedsLog() const {
   if (corruption_.empty()) return confirming_;
   if (deps_.core.configuration().members.size() == 1) return HasCompleteLog();
@@ -197,6 +246,7 @@ void DatabaseRepair::StartRebuild(raft::Position base) {
   deps_.reporter.Info(base.index == 0 ? "building a new database from this node's log"
                                       : "building a new database from a snapshot at index " +
                                             std::to_string(base.index));
+  free_before_rebuild_ = deps_.disk.usage().free_bytes;
   rebuilder_.Start(base);
 }
 
@@ -204,7 +254,7 @@ void DatabaseRepair::OnRebuilt(const storage::Result<raft::Position>& position) 
   const bool progressed = position && std::exchange(rebuilt_at_, position->index) < position->index;
   pause_ =
       progressed ? kMinRebuildPause : std::clamp(2 * pause_, kMinRebuildPause, kMaxRebuildPause);
-  rebuild_failed_ = !position;
+  rebuild_error_ = position ? std::nullopt : std::optional(position.error());
   next_attempt_ = deps_.host.Now() + pause_;
   // The log contains that position, so the core needs no configuration with it.
   if (position) return deps_.installer.OnReady({*position, {}});
@@ -215,8 +265,8 @@ void DatabaseRepair::OnRebuilt(const storage::Result<raft::Position>& position) 
 }
 
 void DatabaseRepair::OnReplaced() {
+  ++repairs_;
   if (!corruption_.empty()) {
-    has_repaired_ = true;
     deps_.reporter.Info("replaced the corrupt database at index " +
                         std::to_string(deps_.applier.applied()));
   }

@@ -169,6 +169,8 @@ class SnapshotReceiver {
   std::optional<SnapshotProgress> progress() const;
   // True if the last attempt found no room for its snapshot.
   bool lacks_space() const { return lacks_space_; }
+  // The free space that this attempt needed.
+  std::uint64_t needed_bytes() const { return needed_bytes_; }
   void ForgetLackOfSpace() { lacks_space_ = false; }
   bool busy() const { return jobs_ > 0; }
 
@@ -246,6 +248,7 @@ class SnapshotReceiver {
   Incoming incoming_;
   std::deque<Piece> pieces_;  // together with those being written at most the window
   std::uint64_t received_ = 0;
+  std::uint64_t needed_bytes_ = 0;
   bool handed_out_all_ = false;
   bool lacks_space_ = false;
   int damaged_ = 0;  // times that this snapshot has arrived so

@@ -9,6 +9,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <optional>
 #include <string_view>
 #include <vector>
 
@@ -23,7 +24,8 @@
 namespace quorate::server {
 
 // Proposes the writes of one event-loop iteration as one batch, and answers each write through
-// Host::OnWrite() once its outcome is certain. Event loop only.
+// Host::OnWrite() once its outcome is certain, or this node can no longer learn it. Event loop
+// only.
 class WritePath {
  public:
   class Listener {
@@ -68,7 +70,9 @@ class WritePath {
   void RecordCommit(raft::Time now, raft::NodeId by);
   void OnLogDurable(raft::Time now);
   void OnApplied(const std::vector<storage::Applied>& results);
-  // Drops the writes up to `index` unanswered, because a snapshot does not tell their outcome.
+  // Answers the pending writes of a node that has stopped applying. Call it in each iteration.
+  void AnswerStranded(raft::Time now);
+  // Answers the writes up to `index` with kUnknown, because a snapshot does not tell their outcome.
   void OnSnapshotInstalled(raft::Index index);
   void OnSoftStateChanged();
 
@@ -85,12 +89,14 @@ class WritePath {
   template <typename Predicate>
   void RejectUnless(const Predicate& admit, WriteStatus status);
   void Complete(const storage::Applied& applied);
+  void AnswerUnknownThrough(raft::Index index);
   void Answer(std::uint64_t ticket, const WriteResult& result);
 
   const Deps deps_;
   Proposals proposals_;
   WriteThrottle throttle_;
   std::deque<PendingWrite> pending_;  // proposed but not applied, ordered by term and then index
+  std::optional<raft::Time> stranded_since_;
   Timeline timeline_;
   bool stopped_ = false;
 };

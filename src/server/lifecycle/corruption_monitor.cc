@@ -29,6 +29,10 @@ bool FollowerNeedsSnapshot(const raft::Raft& core, const RepairPolicy::Input& in
 
 }  // namespace
 
+CorruptionMonitor::CorruptionMonitor(const Deps& deps)
+    : deps_(deps),
+      rebuilt_at_start_(deps.metrics.database_rebuilt && !deps.replica.core().state_lost()) {}
+
 void CorruptionMonitor::Sweep(raft::Time now) {
   Replica& replica = deps_.replica;
   const raft::Raft& core = replica.core();
@@ -36,10 +40,14 @@ void CorruptionMonitor::Sweep(raft::Time now) {
   NoteCorruptPeers();
   replica.SetLeaderIntact(core.role() == raft::Role::kFollower && core.leader() != raft::kNoNode &&
                           !corrupt_peers_.contains(core.leader()));
+  replica.SetPeersCorrupt(
+      std::ranges::all_of(core.configuration().members, [&](const raft::Member& member) {
+        return member.id == core.id() || corrupt_peers_.contains(member.id);
+      }));
   const RepairPolicy::Input input = TakePolicyInput();
   const RepairPolicy::Decision decision = policy_.Decide(input, now);
   if (decision.may_discard && core.apply_stopped() && replica.repair().LacksSpace()) {
-    return replica.RebuildState(replica.repair().corruption());
+    replica.RebuildState(replica.repair().corruption());
   }
   if (decision.start_check) deps_.verifier.RequestCheck();
   if (!core.state_damaged()) return VerifyTables(now);
@@ -50,7 +58,11 @@ void CorruptionMonitor::Sweep(raft::Time now) {
 
 void CorruptionMonitor::Report() {
   const DatabaseRepair& repair = deps_.replica.repair();
-  if (repair.has_repaired()) deps_.metrics.database_rebuilt = true;
+  const std::uint64_t repairs = repair.repairs() + (rebuilt_at_start_ ? 1 : 0);
+  if (repairs > 0) deps_.metrics.database_rebuilt = true;
+  deps_.metrics.just_repaired = std::exchange(reported_repairs_, repairs) != repairs;
+  deps_.metrics.repair = repair.status();
+  deps_.metrics.apply_stopped = deps_.replica.core().apply_stopped();
   const std::string& corruption = repair.corruption();
   if (std::exchange(deps_.metrics.corruption, corruption) == corruption) return;
   if (corruption.empty()) return;

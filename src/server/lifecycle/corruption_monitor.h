@@ -2,6 +2,7 @@
 // finds out which copies are intact, and transfers leadership to one of them.
 #pragma once
 
+#include <cstdint>
 #include <set>
 #include <string>
 
@@ -26,7 +27,7 @@ class CorruptionMonitor {
     Metrics& metrics;
     const Logger& log;
   };
-  explicit CorruptionMonitor(const Deps& deps) : deps_(deps) {}
+  explicit CorruptionMonitor(const Deps& deps);
 
   // Called once a second. It may restart the process.
   void Sweep(raft::Time now);
@@ -43,6 +44,8 @@ class CorruptionMonitor {
   const Deps deps_;
   RepairPolicy policy_;
   std::set<raft::NodeId> corrupt_peers_;
+  const bool rebuilt_at_start_;  // from the log, after the database was set aside
+  std::uint64_t reported_repairs_ = 0;
   bool must_verify_tables_ = false;
   raft::Time next_verification_{0};
   raft::Time next_transfer_{0};

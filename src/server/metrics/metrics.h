@@ -25,6 +25,7 @@
 #include "src/etcd_api/rpc/call_counters.h"
 #include "src/http_api/message/load.h"
 #include "src/node/read/read_path.h"
+#include "src/node/repair/repair_status.h"
 #include "src/server/metrics/rejections.h"
 #include "src/server/protocol/operations.h"
 #include "src/server/protocol/stages.h"
@@ -136,6 +137,9 @@ struct Metrics {
   bool state_lost = false;
   std::string directory_error;    // DiskSpaceMonitor::directory_error()
   std::string corruption;         // DatabaseRepair::corruption()
+  RepairStatus repair;            // DatabaseRepair::status()
+  bool apply_stopped = false;     // copied from the Raft core
+  bool just_repaired = false;     // a repair has ended since the previous sweep
   bool out_of_inodes = false;     // DiskSpaceMonitor::out_of_inodes()
   bool database_rebuilt = false;  // by this process
   ThreadDelays threads;           // copied from the watchdog

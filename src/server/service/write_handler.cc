@@ -106,6 +106,22 @@ Validation<wire::Error> ValidateAccessChangeUsesTls(const wire::Command& command
                                        "nodes first (docs/operations/tls.md)"));
 }
 
+// DEADLINE is the only code that all clients take for an unknown outcome. The hint names a node
+// that can tell the result to a client with a session or an idempotency key.
+wire::Error UnknownOutcomeError(const wire::Hint& leader, const raft::Raft& core) {
+  wire::Error error = MakeError(
+      wire::DEADLINE,
+      core.apply_stopped()
+          ? "this node's database is corrupt, so it stopped applying entries before the write's "
+            "outcome was known. The write may still take effect. Run `quorate doctor`"
+          : "this node replaced its database before the write's outcome was known. The write may "
+            "have taken effect");
+  if (leader.node_id() != raft::kNoNode && leader.node_id() != core.id()) {
+    *error.mutable_leader() = leader;
+  }
+  return error;
+}
+
 }  // namespace
 
 void WriteHandler::Handle(const wire::Frame& frame, Request request) {
@@ -216,6 +232,12 @@ void WriteHandler::OnWrite(std::uint64_t ticket, const WriteResult& result) {
       break;
     case WriteStatus::kShuttingDown:
       reject(ShuttingDown());
+      break;
+    case WriteStatus::kUnknown:
+      // Of a write that is still queued, only the notice has reached the log.
+      reject(pending->queued
+                 ? deps_.responder.NotLeaderError("this node is not the leader")
+                 : UnknownOutcomeError(deps_.responder.LeaderHint(), deps_.replica.core()));
       break;
     case WriteStatus::kApplied:
       // A certificate would tell the client that the write has used its number in the session.

@@ -143,6 +143,32 @@ Json KeyHistoryJson(const wire::HistoryStatus& history) {
           {"max_bytes", history.max_bytes()}, {"retention_us", history.retention_us()}};
 }
 
+const char* RepairStepName(RepairStatus::Step step) {
+  switch (step) {
+    case RepairStatus::Step::kNeedsSource:
+      return "needs_source";
+    case RepairStatus::Step::kNeedsSpace:
+      return "needs_space";
+    case RepairStatus::Step::kFetching:
+      return "fetching";
+    case RepairStatus::Step::kReplaying:
+      return "replaying";
+    case RepairStatus::Step::kRetrying:
+      return "retrying";
+  }
+  return "";
+}
+
+void AddRepairFields(const Metrics& metrics, Json& second) {
+  if (metrics.just_repaired) second["repaired"] = true;
+  if (metrics.apply_stopped) second["apply_stopped"] = true;
+  if (metrics.corruption.empty()) return;
+  second["corruption"] = metrics.corruption;
+  second["repair"] = {{"step", RepairStepName(metrics.repair.step)},
+                      {"needed_bytes", metrics.repair.needed_bytes},
+                      {"failure", metrics.repair.failure}};
+}
+
 void AddCapacityFields(const Metrics& metrics, Json& sample) {
   if (const auto& keys = metrics.keys) {
     sample["keys"] = {
@@ -326,7 +352,7 @@ void StatsHistory::Record(const Sources& from) {
   if (!from.metrics.directory_error.empty()) {
     second["directory_error"] = from.metrics.directory_error;
   }
-  if (!from.metrics.corruption.empty()) second["corruption"] = from.metrics.corruption;
+  AddRepairFields(from.metrics, second);
   if (from.metrics.out_of_inodes) second["out_of_inodes"] = true;
   if (from.cannot_forward) second["cannot_forward"] = true;
   if (from.metrics.transfers_for_replication > 0) {

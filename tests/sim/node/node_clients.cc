@@ -26,6 +26,7 @@ void Node::Answer(const Waiting& waiting, Reply reply) {
 
 void Node::OnWrite(std::uint64_t ticket, const server::WriteResult& result) {
   const Waiting waiting = std::move(waiting_.extract(ticket).mapped());
+  if (result.status == server::WriteStatus::kUnknown) return;  // the client's timeout says the same
   const bool applied = result.status == server::WriteStatus::kApplied;
   Answer(waiting, {applied ? ReplyStatus::kOk : ReplyStatus::kNotExecuted,
                    core().leader(),

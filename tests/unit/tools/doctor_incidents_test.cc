@@ -383,5 +383,17 @@ TEST_F(DoctorIncidents, MalformedHistoriesDoNotThrow) {
   EXPECT_TRUE(EndedIncidents({}).empty());
 }
 
+TEST_F(DoctorIncidents, ReportsCorruptionThatHasEndedEvenIfNoSampleSawIt) {
+  Set(1, 30, 20, "/corruption", "bad block");  // as an older release reports it
+  Set(2, 0, 0, "/repaired", true);
+  Set(3, 30, 0, "/corruption", "bad block");
+  std::set<std::uint64_t> reported;
+  for (const Incident& incident : EndedIncidents(Histories(nodes_.begin(), nodes_.end()))) {
+    EXPECT_EQ(incident.kind, Kind::kDatabaseCorrupt);
+    reported.insert(incident.nodes.begin(), incident.nodes.end());
+  }
+  EXPECT_EQ(reported, (std::set<std::uint64_t>{1, 2}));
+}
+
 }  // namespace
 }  // namespace quorate::diagnosis::doctor_incidents_test

@@ -112,6 +112,35 @@ TEST_F(Doctor, NamesTheReplicaThatDiffersFromBothOthers) {
   EXPECT_EQ(found[0].nodes, std::set<std::uint64_t>{2});
 }
 
+TEST_F(Doctor, SaysWhatARepairIsDoing) {
+  const auto described = [this](const char* step) {
+    Alter(3, 1, [step](Json& second) {
+      second["corruption"] = "bad block";
+      second["apply_stopped"] = true;
+      second["repair"] = {{"step", step}, {"needed_bytes", 20 << 20}, {"failure", "bad log"}};
+    });
+    return Found().at(0).description;
+  };
+  for (const auto& [step, text] :
+       {std::pair("needs_space", "waiting for space: it needs about 20 MiB"),
+        std::pair("needs_source", "waiting for a snapshot"), std::pair("fetching", "is fetching"),
+        std::pair("replaying", "is replaying"), std::pair("retrying", "retried: bad log"),
+        std::pair("of a later release", "has stopped applying")}) {
+    EXPECT_NE(described(step).find(text), std::string::npos) << described(step);
+  }
+}
+
+TEST_F(Doctor, AsksToStartOnlyMissingVotersForACorruptNodeOfAnOlderRelease) {
+  Alter(3, 1, [](Json& second) { second["corruption"] = "bad block"; });
+  PeerStatus& peer = views_[2].report.status->peers.emplace_back();
+  peer.id = 2;
+  peer.connected = true;
+  EXPECT_EQ(Found().at(0).description.find("appl"), std::string::npos);
+  EXPECT_EQ(Found().at(0).advice.find("start"), std::string::npos);
+  peer.connected = false;
+  EXPECT_NE(Found().at(0).advice.find("start or reconnect node 2"), std::string::npos);
+}
+
 TEST_F(Doctor, HasNothingToSayOfAHealthyCluster) {
   EXPECT_EQ(Kinds(), "");
 }
