@@ -23,8 +23,25 @@ groups:
 
   - name: quorate-nodes
     rules:
+      # Each job in which a node has ever responded. The series renews itself, so it outlasts the nodes' series and their
+      # targets, and a stop of Prometheus for up to a day. To forget a retired cluster, put its job between the quotes.
+      - record: job:quorate_seen
+        expr: group by (job) (quorate_build_info or last_over_time(job:quorate_seen{job!~""}[1d]))
+      # Until a node responds, only the name of its job identifies a cluster.
+      - record: job:quorate_expected
+        expr: job:quorate_seen or group by (job) (max by (job) (up{job=~"(?i).*quorate.*"}) == 0)
+      - alert: QuorateNoCluster
+        expr: absent(job:quorate_expected)
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Prometheus has not reached any Quorate node
+          description: "All nodes are down, or the scrape job is missing or wrong. Check the targets of Prometheus."
+          runbook: docs/operations/monitoring.md#total-outages
       - alert: QuorateNoLeader
-        expr: count by (job) (quorate_role{role="leader"}) unless sum by (job) (quorate_role{role="leader"}) > 0
+        expr: |
+          (count by (job) (quorate_role{role="leader"}) or 0 * job:quorate_expected)
+            unless sum by (job) (quorate_role{role="leader"}) > 0
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -32,7 +49,7 @@ groups:
           description: "{{ $value }} nodes respond, but none is the leader. A majority of voters must be up and able to reach each other."
           runbook: docs/operations/troubleshooting.md#no-leader-or-frequent-elections
       - alert: QuorateNodeDown
-        expr: up == 0 and on (job) group by (job) (last_over_time(quorate_build_info[1d]))
+        expr: up == 0 and on (job) job:quorate_expected
         for: 1m
         labels: {severity: warning}
         annotations:

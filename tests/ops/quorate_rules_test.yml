@@ -195,6 +195,8 @@ tests:
   - name: links and clocks
     interval: 15s
     input_series:
+      - {series: 'quorate_build_info{job="q", instance="a"}', values: 1x100}
+      - {series: 'quorate_role{job="q", instance="a", role="leader"}', values: 1x100}
       - {series: 'up{job="q", instance="a"}', values: 1x100}
       - {series: 'quorate_peer_round_trip_seconds{job="q", instance="a", peer="2"}', values: '0.001x60 0.06x40'}
       - {series: 'quorate_peer_lost_pings_total{job="q", instance="a", peer="3"}', values: '0x60 0+60x40'}
@@ -220,6 +222,7 @@ tests:
   - name: everything else
     interval: 15s
     input_series:
+      - {series: 'quorate_build_info{job="q", instance="a"}', values: 1x160}
       - {series: 'quorate_role{job="q", instance="a", role="leader"}', values: 1x160}
       - {series: 'quorate_leader_changes_total{job="q", instance="a"}', values: 0+1x160}
       - {series: 'quorate_data_age_seconds{job="q", instance="b"}', values: 4x160}

@@ -6,6 +6,7 @@ tests:
   - name: short states, single bursts and occasional client mistakes
     interval: 30s
     input_series:
+      - {series: 'quorate_build_info{job="q", instance="a"}', values: 1x60}
       - {series: 'quorate_role{job="q", instance="a", role="leader"}', values: 1x60}
       - {series: 'quorate_frozen{job="q", instance="a"}', values: '0x9 1x6 0x43'}
       - {series: 'quorate_peer_never_reached{job="q", instance="a", peer="4"}', values: '0x9 1x10 0x39'}
@@ -31,6 +32,7 @@ tests:
   - name: lasting states
     interval: 30s
     input_series:
+      - {series: 'quorate_build_info{job="q", instance="a"}', values: 1x40}
       - {series: 'quorate_role{job="q", instance="a", role="leader"}', values: 1x40}
       - {series: 'quorate_frozen{job="q", instance="a"}', values: 1x40}
       - {series: 'quorate_joint_configuration{job="q", instance="a"}', values: 1x40}
