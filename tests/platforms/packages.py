@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Builds the Debian packages, checks them with lintian, and tries them in a minimal Debian system. Needs root.
-That includes the manual's procedures for scheduled backups, their alert and a restore.
+A copy of that system then boots in QEMU, and follows the manual under systemd: a deployment, scheduled backups and
+uploads, their failures, an upgrade and a restore.
 
 Examples:
   ./run platform packages                create the minimal system with debootstrap
@@ -10,6 +11,7 @@ Examples:
 import argparse
 import contextlib
 import os
+import platform
 import re
 import shutil
 import subprocess
@@ -17,7 +19,9 @@ import sys
 import tempfile
 from pathlib import Path
 
-from packages_backups import check_backups
+import packages_backups as backups
+import packages_service as service
+from packages_machines import GUEST_PACKAGES, booted_machine, make_disk
 from packages_support import ROOT, ClusterError, Failure, System, expect, free_ports, run, step, wait_until
 
 PROGRAMS = ["quorate-client", "quorate-server"]
@@ -26,43 +30,27 @@ NAMES = {*PROGRAMS, *(f"{name}-dbgsym" for name in PROGRAMS), "libquorate-dev", 
 MISSING_LICENCE = "no-copyright-file"
 # The first upload to Debian's archive must close a bug. These packages are not uploaded.
 NOT_IN_DEBIAN = "initial-upload-closes-no-bugs"
-CONFIGURATION = "/etc/quorate/quorated.conf"
 ENABLED_LINK = "etc/systemd/system/multi-user.target.wants/quorated.service"
 TIMER_LINK = "etc/systemd/system/timers.target.wants/quorate-backup.timer"
 
 
-class Node:
-    """A single-node cluster that runs the unit's command as the unit's user."""
-
-    def __init__(self, system):
-        self.system = system
-        self.endpoint, peer, http = (f"127.0.0.1:{port}" for port in free_ports(3))
-        with open(system.root / CONFIGURATION.lstrip("/"), "a") as file:
-            file.write(f"id = 1\ncluster = 1={peer}\nclient-addr = {self.endpoint}\nhttp-addr = {http}\n")
-
-    @contextlib.contextmanager
-    def running(self, *variables):
-        unit = (self.system.root / "usr/lib/systemd/system/quorated.service").read_text()
-        user, command = (re.search(rf"(?m)^{key}=(.*)", unit)[1] for key in ("User", "ExecStart"))
-        status = self.system.command("quorate", "--endpoints", self.endpoint, "status")
-        server = subprocess.Popen(
-            self.system.command(*variables, "QUORATE_LOG_LEVEL=warn", *command.split(), user=user)
-        )
+@contextlib.contextmanager
+def temporary_node(system):
+    """Yields the client address of a single node in the chroot."""
+    endpoint, peer, http = (f"127.0.0.1:{port}" for port in free_ports(3))
+    flags = f"--id 1 --cluster 1={peer} --client-addr {endpoint} --http-addr {http} --data-dir /tmp/node --bootstrap"
+    status = system.command("quorate", "--endpoints", endpoint, "status")
+    with subprocess.Popen(system.command("quorated", *flags.split(), "--log-level=warn", user="quorate")) as server:
         try:
             wait_until(
-                lambda: server.poll() is not None or subprocess.run(status, capture_output=True).returncode == 0,
+                lambda: subprocess.run(status, capture_output=True).returncode == 0,
                 60,
                 "the server does not answer",
                 interval=0.2,
             )
-            yield
+            yield endpoint
         finally:
             server.terminate()
-            server.wait()
-        expect(server.returncode == 0, f"the server exited with {server.returncode}")
-
-    def quorate(self, *arguments):
-        return self.system.run("quorate", "--endpoints", self.endpoint, "--deadline", "30s", *arguments).strip()
 
 
 def build():
@@ -82,7 +70,7 @@ def check_with_lintian(packages):
 
 def check_manual_pages_and_unit(system):
     step("reading manual pages, and verifying the unit")
-    system.apt("install", "man-db", "systemd")
+    system.apt("install", "man-db")
     for page, text in (("quorated", "--data-dir"), ("quorate put", "--ttl"), ("quorate-inspect log", "Raft log")):
         expect(text in system.run("man", *page.split()), f"man {page} does not mention {text}")
     findings = system.run(
@@ -91,15 +79,15 @@ def check_manual_pages_and_unit(system):
     expect(not findings, f"systemd-analyze verify reports:\n{findings}")
     expect(not system.has(ENABLED_LINK), "the installation enabled a service that is not configured")
     expect(not system.has(TIMER_LINK), "the installation enabled backups that are not configured")
-    system.run("systemctl", "enable", "quorated")
 
 
-def check_library(system, package, node):
+def check_library(system, package):
     step("building a program with libquorate-dev")
     system.apt("install", "g++", "pkgconf", *system.copy_in([package]))
     system.copy_in((ROOT / "tests/install/project").iterdir())
     system.run("sh", "-c", "cd /tmp && g++ -std=c++20 hello.cc ask.cc -o hello $(pkg-config --cflags --libs quorate)")
-    answer = system.run("/tmp/hello", node.endpoint).strip()
+    with temporary_node(system) as endpoint:
+        answer = system.run("/tmp/hello", endpoint).strip()
     expect(answer == "ok", f"the program could not read from the server: {answer}")
 
 
@@ -118,35 +106,40 @@ def check_harness(system, package):
     system.apt("purge", "quorate-harness")
 
 
-def next_revision(package, directory):
-    """Returns a copy of the package with a higher version."""
-    unpacked = directory / package.stem
+def add_next_revision(system, package, directory):
+    """Gives the system a copy of the package with a higher version."""
+    unpacked, target = directory / package.stem, system.root / service.NEXT_PACKAGES.lstrip("/")
     run("dpkg-deb", "--raw-extract", package, unpacked)
     control = unpacked / "DEBIAN/control"
     control.write_text(re.sub(r"(?m)^Version: .*", r"\g<0>+next", control.read_text()))
-    run("dpkg-deb", "-Znone", "--build", unpacked, directory / package.name)
-    return directory / package.name
+    target.mkdir(exist_ok=True)
+    run("dpkg-deb", "-Znone", "--build", unpacked, target / package.name)
 
 
-def check_upgrade(system, packages, node, directory):
-    step("upgrading")
-    system.apt("install", *system.copy_in(next_revision(package, directory) for package in packages))
-    expect(system.run("dpkg-query", "--show", "quorate-server").strip().endswith("+next"), "the upgrade did not happen")
-    expect(node.quorate("get", "colour") == "green", "the running server lost the key")
-    expect(system.has(ENABLED_LINK), "the upgrade disabled the service")
-
-
-def check_removal(system):
-    step("removing and purging")
-    system.apt("remove", "libquorate-dev", *PROGRAMS)
-    expect(system.has(CONFIGURATION), "the removal deleted the configuration")
-    system.run("install", "-D", "/dev/null", "/var/log/quorate/quorated.log")
-    system.run("touch", "/var/backups/quorate/monday.backup")
-    system.apt("purge", "quorate-server")
-    expect(system.has("/var/backups/quorate/monday.backup"), "the purge deleted a backup")
-    expect(system.has("/var/lib/quorate/IDENTITY"), "the purge deleted the data")
-    left = system.run("find", "/etc", "/usr", "/var/lib/systemd", "/var/log", "-name", "*quorate*")
+def check_in_chroot(system, packages):
+    check_manual_pages_and_unit(system)
+    check_library(system, packages["libquorate-dev"])
+    check_harness(system, packages["quorate-harness"])
+    system.apt("purge", "libquorate-dev", *PROGRAMS)
+    left = system.run("find", "/etc", "/usr", "-name", "*quorate*")
     expect(not left, f"the purge left files behind:\n{left}")
+
+
+def check_under_systemd(directory):
+    prometheus = run(ROOT / "tools/scripts/debian_prometheus.sh", "prometheus").strip()
+    step("booting the system")
+    with booted_machine(directory) as machine:
+        service.check_unconfigured(machine)
+        service.deploy(machine)
+        service.check_reload_and_crash(machine)
+        backups.schedule(machine)
+        backups.check_old_drop_in(machine)
+        service.check_restart(machine)
+        backups.check_upload(machine)
+        with backups.monitoring(prometheus, machine, directory) as is_firing:
+            backups.check_failing_backup(machine, is_firing)
+            backups.lose_and_restore(machine, is_firing)
+        service.check_removal(machine)
 
 
 def check(files, archive, directory):
@@ -160,20 +153,14 @@ def check(files, archive, directory):
     system = System(directory / "system", archive)
     system.apt("update")
     system.apt("install", *system.copy_in(programs))
-    node = Node(system)
-    with node.running("QUORATE_BOOTSTRAP=true"):
-        node.quorate("put", "colour", "green")
-        expect(node.quorate("get", "colour") == "green", "the key was not stored")
-        check_manual_pages_and_unit(system)
-        check_library(system, packages["libquorate-dev"], node)
-        check_harness(system, packages["quorate-harness"])
-        check_upgrade(system, programs, node, directory)
-    with node.running():
-        expect(node.quorate("get", "colour") == "green", "the upgraded server lost the key")
-    system.run("quorate-inspect", "log", "/var/lib/quorate")
-    check_backups(system, directory)
-    expect(system.has(TIMER_LINK), "the manual does not enable the timer")
-    check_removal(system)
+    step("making a bootable copy of the system")
+    system.apt("install", *GUEST_PACKAGES)
+    for package in programs:
+        add_next_revision(system, package, directory)
+    service.create_certificates(system)
+    make_disk(system, directory)
+    check_in_chroot(system, packages)
+    check_under_systemd(directory)
 
 
 def main():
@@ -189,8 +176,10 @@ def main():
     try:
         expect(os.geteuid() == 0, "chroot needs root, so run this command with sudo")
         expect(not archive or archive.is_file(), f"the archive {archive} does not exist")
-        missing = [tool for tool in ["lintian"] + ([] if archive else ["debootstrap"]) if not shutil.which(tool)]
-        expect(not missing, f"install the missing tools with: apt-get install {' '.join(missing)}")
+        expect(platform.machine() == "x86_64", "the emulated machine needs packages for x86-64")
+        tools = ["lintian", "qemu-system-x86_64", "mkfs.ext4"] + ([] if archive else ["debootstrap"])
+        missing = [tool for tool in tools if not shutil.which(tool)]
+        expect(not missing, f"{', '.join(missing)} not found: see the group machines in tools/scripts/dependencies.txt")
         # /tmp may be too small, or mounted without devices.
         with tempfile.TemporaryDirectory(prefix="quorate-packages-", dir="/var/tmp") as directory:
             check(list(arguments.packages.glob("*.deb")) if arguments.packages else build(), archive, Path(directory))

@@ -1,249 +1,176 @@
-"""Follows the manual on three machines: deploy, schedule backups, see the alert for a failed one, lose all data and restore."""
+"""Follows the manual under systemd: schedule backups and uploads, let each of them fail, lose all data and restore."""
 
 import contextlib
 import json
-import os
 import re
-import shlex
 import shutil
-import string
 import subprocess
 import urllib.request
+from collections.abc import Callable, Iterator
+from pathlib import Path
 
-from packages_support import ROOT, code_blocks, expect, free_ports, run, step, wait_until
+from packages_machines import PATIENCE_SECONDS, Machine
+from packages_service import follow, for_one_node, upgrade, wait_until_ready
+from packages_support import ROOT, code_blocks, expect, free_ports, step, wait_until
 
 PAGE = "backup-restore.md"
-ALERT = "QuorateBackupOverdue"
-# Each machine has its own copy of these directories.
-MOUNTS = ("/etc/quorate", "/var/lib", "/var/backups")
-# Their initial contents come from the package.
-INSTALLED = ("/etc/quorate", "/var/lib/quorate", "/var/backups/quorate")
-ADMINISTRATOR = [
-    "QUORATE_TLS_AUTHORITY=certs/authority.crt",
-    "QUORATE_TLS_CERTIFICATE=certs/anna.crt",
-    "QUORATE_TLS_KEY=certs/anna.key",
-    "QUORATE_DEADLINE=30s",
-]
+UPLOAD = "Copy backups to object storage"
+BACKUP_UNIT = "quorate-backup.service"
+UPLOAD_UNIT = "quorate-upload.service"
+# A local directory stands for the object store.
+STORE = "/srv/offsite"
+# The manual recommended this drop-in before 0.21.0. It fails here, because the unit cannot write to the store.
+OLD_DROP_IN = """[Service]
+ExecStartPost=/usr/bin/rclone --config /etc/quorate/rclone.conf copy --immutable --include *.backup ${BACKUP_DIR} offsite:old
+"""
 
 
-class Machine:
-    """One machine in the chroot. systemd does not run there, so this class starts the units' commands, without their sandbox."""
-
-    def __init__(self, system, number, ports):
-        self.system, self.number, self.ports = system, number, ports
-        self.home = f"/srv/machine{number}"
-        self.variables = []  # from `systemctl set-environment`
-        self.server = None
-        for path in INSTALLED:
-            system.run("mkdir", "-p", self.home + os.path.dirname(path))
-            system.run("cp", "-a", path, self.home + path)
-        system.run("find", f"{self.home}/var/lib/quorate", "-mindepth", "1", "-delete")
-
-    def path(self, path):
-        return self.system.root / (self.home + path).lstrip("/")
-
-    def adapt(self, text):
-        """Replaces the manual's addresses with loopback addresses."""
-        text = re.sub(r"10\.0\.0\.\d:\d+", lambda match: f"127.0.0.1:{self.ports[match[0]]}", text)
-        return re.sub(r"10\.0\.0\.\d", "127.0.0.1", text).replace("member1", f"member{self.number}")
-
-    def command(self, *command, user="root"):
-        mounts = "".join(f'mount --bind "$0{self.home}{path}" "$0{path}"; ' for path in MOUNTS)
-        return [
-            "unshare",
-            "--mount",
-            "sh",
-            "-ec",
-            mounts + 'exec "$@"',
-            self.system.root,
-            *self.system.command(*command, user=user),
-        ]
-
-    def follow(self, script):
-        """Runs each line as the administrator, and returns the output of the last."""
-        endpoints = self.adapt("QUORATE_ENDPOINTS=10.0.0.1:7001,10.0.0.2:7001,10.0.0.3:7001")
-        for line in self.adapt(script).replace("sudo ", "").splitlines():
-            if line.startswith("systemctl"):
-                output = self.systemctl(*line.split()[1:])
-            else:
-                output = run(*self.command(*ADMINISTRATOR, endpoints, "bash", "-ec", f"cd /root; {line}"))
-        return output
-
-    def systemctl(self, *words):
-        match words:
-            case ["set-environment", *variables]:
-                self.variables = variables
-            case ["unset-environment", *names]:
-                self.variables = [variable for variable in self.variables if variable.split("=")[0] not in names]
-            case ["enable", "--now", unit]:
-                self.system.run("systemctl", "enable", unit)
-                if not unit.endswith(".timer"):
-                    self.systemctl("start", unit)
-            case ["start", "quorated"]:
-                self.system.run("install", "-d", "-o", "quorate", f"{self.home}/var/lib/quorate")  # StateDirectory=
-                self.server = subprocess.Popen(self.unit_commands("quorated", "QUORATE_LOG_LEVEL=error")[0])
-            case ["stop", "quorated"]:
-                if self.server:
-                    self.server.terminate()
-                    self.server.wait()
-            case ["start", unit]:
-                return "".join(run(*command) for command in self.unit_commands(unit))
-            case _:
-                expect(False, f"this check cannot imitate systemctl {' '.join(words)}")
-
-    def unit_commands(self, name, *variables):
-        files = [
-            self.system.root / f"usr/lib/systemd/system/{name}.service",
-            *self.system.root.glob(f"etc/systemd/system/{name}.service.d/*.conf"),
-        ]
-        unit = "".join(file.read_text() for file in files)
-        variables = [*variables, *self.variables]
-        for file in re.findall(r"(?m)^EnvironmentFile=(.*)", unit):
-            variables += re.findall(r"(?m)^\w+=.*", self.path(file).read_text())
-        values = dict(variable.split("=", 1) for variable in variables)
-        user = re.search(r"(?m)^User=(.*)", unit)[1]
-        return [
-            self.command(
-                *variables, *(string.Template(word).substitute(values) for word in shlex.split(line)), user=user
-            )
-            for line in re.findall(r"(?m)^ExecStart(?:Post)?=(.*)", unit)
-        ]
-
-    def backups(self):
-        return sorted(file.name for file in self.path("/var/backups/quorate").iterdir())
+def wait(condition: Callable[[], object], problem: str) -> None:
+    wait_until(condition, PATIENCE_SECONDS, problem, interval=2)
 
 
-def wait_until_ready(machine):
-    script = "for id in 1 2 3; do quorate --node $id scan --count >/dev/null 2>&1 || echo waiting; done"
-    wait_until(lambda: not machine.follow(script), 120, "the nodes do not become ready", interval=0.5)
+def backups(machine: Machine, directory: str = "/var/backups/quorate") -> set[str]:
+    return {name for name in machine.run(f"ls {directory}").split() if name.endswith(".backup")}
 
 
-def deploy(machines):
-    step("deploying three nodes with TLS and access control")
-    _, settings, start, _, _ = code_blocks("deployment.md", "Install with Debian packages and systemd")
-    create, install, tls, _ = code_blocks("tls.md", "Enable mutual TLS on a new cluster")
-    machines[0].follow(create)
-    for machine in machines:
-        own = re.sub(r"(id = |addr = 10\.0\.0\.)1", rf"\g<1>{machine.number}", settings)
-        machine.path("/etc/quorate/quorated.conf").write_text(machine.adapt(own + tls))
-        machine.follow(install + start)
-    issue, *policy = code_blocks("access-control.md", "Enable RBAC")
-    machines[0].follow(issue)
-    wait_until_ready(machines[0])
-    machines[0].follow("quorate put shop/colour green\n" + "".join(policy))
+def retries(machine: Machine) -> int:
+    return int(machine.show(BACKUP_UNIT, "NRestarts"))
 
 
-def schedule(machine):
-    step("scheduling backups, with a copy by rclone")
+def wait_for_upload(machine: Machine) -> None:
+    wait(lambda: backups(machine) <= backups(machine, f"{STORE}/quorate-backups"), "the backups are not uploaded")
+    machine.wait_for(UPLOAD_UNIT, "ActiveState", "inactive")
+    expect(not machine.failed_units(), "a unit is listed as failed after a successful upload")
+
+
+def schedule(machine: Machine) -> None:
+    step("scheduling backups, and taking those of a week")
     user, settings, enable, expectation = code_blocks(PAGE, "Schedule backups")
-    machine.follow(user)
-    with open(machine.path("/etc/quorate/backup.env"), "a") as file:
-        file.write(machine.adapt(settings))
-    machine.follow(enable + expectation)
-    expect(len(machine.backups()) == 1, "the service wrote no backup")
+    follow(machine, user)
+    machine.append("/etc/quorate/backup.env", for_one_node(settings))
+    machine.edit_unit(f"{BACKUP_UNIT}.d/quick.conf", "[Service]\nRestartSec=5s")
+    # The daily run must not disturb a check at that time of day.
+    machine.edit_unit("quorate-backup.timer.d/quick.conf", "[Timer]\nOnCalendar=\nOnCalendar=2199-01-01")
+    follow(machine, enable + expectation)
+    expect(len(backups(machine)) == 1, "the service wrote no backup")
+    expect(machine.show("quorate-backup.timer", "UnitFileState") == "enabled", "the manual does not enable the timer")
+    for _ in range(6):
+        machine.run(f"systemctl reset-failed {BACKUP_UNIT}\nsystemctl start {BACKUP_UNIT}")  # resets the start limit
+    expect(len(backups(machine)) == 7, f"seven runs left {backups(machine)}")
 
-    install, drop_in, _ = code_blocks(PAGE, "Copy backups to object storage")
-    machine.follow("install -d -o quorate /srv/offsite")
-    machine.follow("rclone --config rclone.conf config create offsite alias remote=/srv/offsite")
-    machine.follow(install)
-    directory = machine.system.root / "etc/systemd/system/quorate-backup.service.d"
-    directory.mkdir()
-    (directory / "override.conf").write_text(drop_in)
-    findings = machine.system.run("systemd-analyze", "verify", "quorate-backup.service")
+
+def expect_failed_upload(machine: Machine, before: set[str], unit: str) -> None:
+    """One backup has been started since `before`, and its upload fails."""
+    wait(lambda: machine.failed_units() or len(before - backups(machine)) > 1, "the failed upload is not visible")
+    expect(len(before - backups(machine)) == 1, f"the failed upload left only {before & backups(machine)}")
+    expect(machine.failed_units() == [unit], f"systemctl --failed does not list just {unit}")
+    expect(machine.show(BACKUP_UNIT, "SubState") in ("dead", "failed"), "the backup is about to be repeated")
+    expect("Failed to copy" in machine.run(f"journalctl --unit {unit}"), "the journal lacks the upload's error")
+
+
+def check_old_drop_in(machine: Machine) -> None:
+    step("upgrading a machine whose upload fails in the drop-in of older manuals")
+    machine.run(f"install -d -o quorate {STORE}")
+    machine.append("rclone.conf", f"[offsite]\ntype = alias\nremote = {STORE}")
+    follow(machine, code_blocks(PAGE, UPLOAD)[0])
+    machine.run(f"sed -i '/^RestartPreventExitStatus=/s/=.*/=2/' /usr/lib/systemd/system/{BACKUP_UNIT}")  # as in 0.20.0
+    machine.edit_unit(f"{BACKUP_UNIT}.d/override.conf", OLD_DROP_IN)
+    before = backups(machine)
+    machine.run(f"systemctl start --no-block {BACKUP_UNIT}")
+    wait(lambda: len(before - backups(machine)) > 1, "the older unit does not show its fault")
+    upgrade(machine)
+    machine.wait_for(BACKUP_UNIT, "ActiveState", "failed")
+    before = backups(machine)
+    machine.attempt(f"systemctl start {BACKUP_UNIT}")
+    expect_failed_upload(machine, before, BACKUP_UNIT)
+    machine.run(f"rm /etc/systemd/system/{BACKUP_UNIT}.d/override.conf\nsystemctl reset-failed")
+
+
+def check_upload(machine: Machine) -> None:
+    step("uploading with rclone, and letting the upload fail after a run of the timer")
+    _, unit, drop_in, test = code_blocks(PAGE, UPLOAD)
+    machine.append(f"/etc/systemd/system/{UPLOAD_UNIT}", f"{unit}ReadWritePaths={STORE}")
+    machine.edit_unit(f"{BACKUP_UNIT}.d/override.conf", drop_in)
+    findings = machine.run(f"systemd-analyze verify --man=no {BACKUP_UNIT} {UPLOAD_UNIT}")
     expect(not findings, f"systemd-analyze verify reports:\n{findings}")
-    for _ in range(7):
-        machine.systemctl("start", "quorate-backup")
-    expect(len(machine.backups()) == 7, f"eight runs left {machine.backups()}")
+    follow(machine, test.splitlines()[0])
+    wait_for_upload(machine)
+    before = backups(machine)
+    machine.run(f"chmod u-w {STORE}/quorate-backups\nsystemctl stop quorate-backup.timer")
+    machine.edit_unit("quorate-backup.timer.d/quick.conf", "OnActiveSec=1s\nAccuracySec=1s\nRandomizedDelaySec=0")
+    machine.run("systemctl start quorate-backup.timer")
+    expect_failed_upload(machine, before, UPLOAD_UNIT)
+    machine.run(f"chmod u+w {STORE}/quorate-backups")
 
 
-def start_prometheus(cleanup, machine, directory):
-    """Returns a function that tells whether the alert is firing."""
-    job = machine.adapt(code_blocks("monitoring.md", "Prometheus and Grafana")[0]).replace("15s", "2s")
+@contextlib.contextmanager
+def monitoring(program: str, machine: Machine, directory: Path) -> Iterator[Callable[[str], bool]]:
+    """Runs Prometheus with the manual's job. Yields a function that tells whether an alert is firing."""
+    job = for_one_node(code_blocks("monitoring.md", "Prometheus and Grafana")[0])
     (directory / "prometheus.yml").write_text(
-        job + "    scheme: https\n    tls_config: {ca_file: authority.crt}\nglobal: {evaluation_interval: 2s}\n"
+        job.replace("10.0.0.1:7201", machine.http_address)
+        + "    scheme: https\n    tls_config: {ca_file: authority.crt, server_name: 10.0.0.1}\n"
+        + "global: {evaluation_interval: 2s}\n"
     )
-    for file in (ROOT / "ops/prometheus/quorate.rules.yml", machine.path("/etc/quorate/authority.crt")):
-        shutil.copy(file, directory)
+    (directory / "authority.crt").write_text(machine.run("cat /etc/quorate/authority.crt"))
+    shutil.copy(ROOT / "ops/prometheus/quorate.rules.yml", directory)
     address = f"127.0.0.1:{free_ports(1)[0]}"
-    program = run(ROOT / "tools/scripts/debian_prometheus.sh", "prometheus").strip()
-    process = cleanup.enter_context(
-        subprocess.Popen(
-            [
-                program,
-                "--config.file=prometheus.yml",
-                "--storage.tsdb.path=metrics",
-                f"--web.listen-address={address}",
-                "--log.level=error",
-            ],
-            cwd=directory,
-        )
-    )
-    cleanup.callback(process.kill)
+    options = ["--config.file=prometheus.yml", "--storage.tsdb.path=metrics", f"--web.listen-address={address}"]
 
-    def query(expression):
-        with urllib.request.urlopen(
-            f"http://{address}/api/v1/query", f"query={expression}".encode(), timeout=30
-        ) as reply:
-            return json.load(reply)["data"]["result"]
+    def count(query: str) -> int:
+        with urllib.request.urlopen(f"http://{address}/api/v1/query", f"query={query}".encode(), timeout=30) as reply:
+            return len(json.load(reply)["data"]["result"])
 
-    def scraped():
+    def scraped() -> bool:
         with contextlib.suppress(OSError):
-            return len(query("quorate_backup_last_timestamp_seconds>0")) == 3
+            return count("quorate_backup_last_timestamp_seconds>0") == 1
+        return False
 
-    wait_until(scraped, 120, "Prometheus does not see the backup on all nodes", interval=1)
-    return lambda: bool(query(f'ALERTS{{alertname="{ALERT}",alertstate="firing"}}'))
-
-
-def fail_and_recover(machine, is_firing):
-    step(f"letting backups fail until {ALERT} fires, which takes about two minutes")
-    before = machine.backups()
-    machine.follow("quorate expect-backups 45s\nchmod u-w /var/backups/quorate")
-    expect(not is_firing(), "the alert fires although the backups succeeded")
-
-    def fails_until_alert():
-        done = subprocess.run(machine.unit_commands("quorate-backup")[0], capture_output=True, text=True)
-        expect(done.returncode == 1 and "Permission denied" in done.stderr, f"the backup should have failed: {done}")
-        return is_firing()
-
-    wait_until(fails_until_alert, 300, "the alert does not fire", interval=5)
-    expect("BACKUP OVERDUE" in machine.follow("quorate doctor || true"), "doctor does not report the overdue backup")
-    expect(machine.backups() == before, "a failed backup changed the directory")
-    machine.follow("chmod u+w /var/backups/quorate\nquorate put shop/size large\nsystemctl start quorate-backup")
-    wait_until(lambda: not is_firing(), 60, "a new backup does not end the alert", interval=1)
+    with subprocess.Popen([program, *options, "--log.level=error"], cwd=directory) as process:
+        try:
+            wait(scraped, "Prometheus does not see the backup")
+            yield lambda alert: count(f'ALERTS{{alertname="{alert}",alertstate="firing"}}') > 0
+        finally:
+            process.kill()
 
 
-def lose_and_restore(machines):
-    step("deleting all data directories and local backups, and restoring from the copy")
+def check_failing_backup(machine: Machine, is_firing: Callable[[str], bool]) -> None:
+    alert = "QuorateBackupOverdue"
+    step(f"letting backups fail until {alert} fires")
+    before = backups(machine)
+    expect(not is_firing(alert), "the alert fires although the backups succeeded")
+    follow(machine, "quorate expect-backups 45s\nchmod u-w /var/backups/quorate")
+    machine.run(f"systemctl start --no-block {BACKUP_UNIT}")
+    wait(lambda: retries(machine) > 1, "the failed backup is not retried")
+    wait(lambda: is_firing(alert), "the alert does not fire")
+    expect("BACKUP OVERDUE" in follow(machine, "quorate doctor || true"), "doctor does not report the overdue backup")
+    expect("Permission denied" in machine.run(f"journalctl --unit {BACKUP_UNIT}"), "the journal lacks the error")
+    expect(backups(machine) == before, "a failed backup changed the directory")
+    follow(machine, "quorate put shop/size large\nchmod u+w /var/backups/quorate")
+    wait(lambda: not is_firing(alert), "a retry does not end the alert")
+    machine.wait_for(BACKUP_UNIT, "ActiveState", "inactive")
+    expect(len(before - backups(machine)) == 1, "the retries did not end with one backup")
+    wait_for_upload(machine)
+
+
+def lose_and_restore(machine: Machine, is_firing: Callable[[str], bool]) -> None:
+    step("deleting the data directory and the local backups, and restoring from the copy")
     stop, start, verify = code_blocks(PAGE, "Restore a backup")
-    for machine in machines:
-        machine.follow(stop + "rm -rf /var/lib/quorate.old /var/backups/quorate/*")
-    first = machines[0]
-    listing, download = code_blocks(PAGE, "Copy backups to object storage")[2].splitlines()
-    names = first.follow(listing).split()
-    expect(len(names) == 9, f"nine backups should have been copied: {names}")
-    first.follow(download.replace("NAME", max(names)))
-    report = first.follow(code_blocks(PAGE, "Test a backup")[0])
+    newest = max(backups(machine))
+    follow(machine, stop + "rm -rf /var/lib/quorate.old /var/backups/quorate/*")
+    _, listing, download = code_blocks(PAGE, UPLOAD)[3].splitlines()
+    names = follow(machine, listing).split()
+    expect(len(names) == 9 and newest in names, f"nine backups should have been copied: {names}")
+    follow(machine, download.replace("NAME", newest))
+    report = follow(machine, code_blocks(PAGE, "Test a backup")[0])
     print(report, end="")
     expect(re.search(r"(?s)keys: +2\n.*users: +3\n", report), "the restore test reports other contents")
-    for machine in machines:
-        machine.follow(start)
-    wait_until_ready(first)
-    expect(first.follow("quorate get shop/size") == "large", "the restored cluster lacks the last write")
-    expect(first.follow(verify).strip() == "2", "the restored cluster has other keys")
-    first.systemctl("start", "quorate-backup")
-    expect(len(first.backups()) == 1, "backups do not continue after the restore")
-
-
-def check_backups(system, directory):
-    system.apt("install", "rclone")
-    addresses = [f"10.0.0.{number}:{port}" for number in (1, 2, 3) for port in (7001, 7101, 7201)]
-    ports = dict(zip(addresses, free_ports(len(addresses))))
-    machines = [Machine(system, number, ports) for number in (1, 2, 3)]
-    with contextlib.ExitStack() as cleanup:
-        for machine in machines:
-            cleanup.callback(machine.systemctl, "stop", "quorated")
-        deploy(machines)
-        schedule(machines[0])
-        fail_and_recover(machines[0], start_prometheus(cleanup, machines[0], directory))
-        lose_and_restore(machines)
-    system.run("rm", "-r", "/etc/systemd/system/quorate-backup.service.d")
+    wait(lambda: is_firing("QuorateNoLeader"), "the total outage raises no critical alert")
+    follow(machine, start)
+    wait_until_ready(machine)
+    expect(follow(machine, "quorate get shop/size").strip() == "large", "the restored cluster lacks the last write")
+    expect(follow(machine, verify).split()[-1] == "2", "the restored cluster has other keys")
+    wait(lambda: not is_firing("QuorateNoLeader"), "the restore does not end the alert")
+    machine.run(f"systemctl start {BACKUP_UNIT}")
+    expect(len(backups(machine)) == 1, "backups do not continue after the restore")
+    wait_for_upload(machine)
