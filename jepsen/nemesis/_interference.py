@@ -27,7 +27,7 @@ def break_links(cluster: Cluster, node: Node, chance: random.Random) -> Iterator
     peers = chance.choice((others, others, chance.sample(others, 1)))
     outgoing, incoming = [(node.id, peer) for peer in peers], [(peer, node.id) for peer in peers]
     direction, pairs = chance.choice((("to", outgoing), ("from", incoming), ("to and from", outgoing + incoming)))
-    kind = chance.choice(("cut", "blackhole"))
+    kind = chance.choice([kind for kind in ("cut", "blackhole") if kind in cluster.network.kinds])
     cluster.network.set(dict.fromkeys(pairs, Condition(kind)))
     try:
         yield f"node {node.id} has {kind} links {direction} node {', '.join(map(str, peers))}"

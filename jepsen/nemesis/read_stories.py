@@ -39,12 +39,9 @@ class StaleLeader(Story):
         for step in range(self.DELAY_STEPS):
             yield from self._delay(directions, step + 1)
             yield self.election_timeout / 2
+        silence = Condition("blackhole" if "blackhole" in self.network.kinds else "cut")  # The proxy cannot parse TLS.
         self.network.set(
-            {
-                (target, source): Condition("blackhole")
-                for source, target in directions[0]
-                if leader.id in (source, target)
-            }
+            {(target, source): silence for source, target in directions[0] if leader.id in (source, target)}
         )
         yield from self.next_leader()
         yield self.DELAY_STEPS * self.DELAY_STEP * self.election_timeout
