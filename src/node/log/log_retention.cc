@@ -109,7 +109,7 @@ void LogRetention::OnChecked(Check& check) {
   disk.FinishCheck(std::move(check.usage));
   applied_bytes_unflushed_ = check.applied_bytes_unflushed;
   // This is decided only now, because the corruption may have been found during the check.
-  const bool may_compact = !deps_.repair.LogMayBeLastCopy();
+  const bool may_compact = !deps_.repair.LogMayBeLastCopy(check.compact_to.index);
   if (may_compact && check.compacts_pinned) {
     deps_.reporter.WarnOnce(
         "compacting log entries that a follower needs after its snapshot, because disk space is "

@@ -214,11 +214,17 @@ bool DatabaseRepair::MayBeCorrupt() const {
 }
 
 // A complete log is an intact copy. A partial one completes the copy of an intact member that is
-// down or behind, because a corrupt member cannot take a snapshot for it.
-bool DatabaseRepair::LogMayBeLastCopy() const {
+// down or behind, because a corrupt member cannot take a snapshot for it. Only a leader knows which
+// entries the others have.
+bool DatabaseRepair::LogMayBeLastCopy(raft::Index index) const {
   if (!MayBeCorrupt() || (!corruption_.empty() && leader_intact_ && snapshot_offered_))
     return false;
-  return HasCompleteLog() || (deps_.core.configuration().members.size() > 1 && !peers_corrupt_);
+  if (HasCompleteLog()) return true;
+  const raft::Raft& core = deps_.core;
+  if (core.configuration().members.size() == 1 || peers_corrupt_) return false;
+  const auto lacks_entries = [&](const auto& peer) { return peer.second.match < index; };
+  return core.role() != raft::Role::kLeader || rebuilder_.active() ||
+         std::ranges::any_of(core.progress(), lacks_entries);
 }
 
 // The log must leave room for the replacement, unless LogMayBeLastCopy().

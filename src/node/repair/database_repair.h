@@ -69,8 +69,8 @@ class DatabaseRepair {
   bool MayBeCorrupt() const;
   // True if the log should be compacted only for lack of space.
   bool NeedsLog() const;
-  // True if the log must not be compacted at all, even on a full disk.
-  bool LogMayBeLastCopy() const;
+  // True if the entries up to `index` must not be compacted, even on a full disk.
+  bool LogMayBeLastCopy(raft::Index index) const;
   // True if only another member can supply the replacement, and this node is ready to fetch it.
   bool NeedsPeer() const;
   // True if a snapshot does not fit beside the corrupt database.

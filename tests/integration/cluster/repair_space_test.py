@@ -83,6 +83,22 @@ class NoRoom(CorruptionTest):
             peer.start()
         wait_until(lambda: victim.says("log_first_index") > 1, 60, self.cluster.logs)
 
+    def test_a_leader_frees_the_entries_that_an_intact_learner_has(self):
+        victim = self.start_on_small_disk(2, FLAGS)
+        self.expect(OK, "leader", "move", 1)
+        self.expect(OK, "member", "demote", 2)
+        self.corrupt(victim)
+        self.quorate("--node", 1, "get", "k0")
+        self.wait_reported(victim)
+        fill(victim, leave=20 << 20)
+        corrupt_at = victim.says("applied")
+
+        def frees_log():
+            self.quorate("put", "large", "-", stdin=bytes(1 << 20))
+            return victim.says("log_first_index") > corrupt_at
+
+        wait_until(frees_log, 60, self.cluster.logs)
+
     def test_a_member_that_cannot_apply_keeps_voting_on_a_completely_full_disk(self):
         victim = self.start_on_small_disk(3, FLAGS)
         self.expect(OK, "leader", "move", 2)
