@@ -168,13 +168,12 @@ std::uint64_t DatabaseRepair::NeededBytes() const {
 }
 
 RepairStatus::Step DatabaseRepair::CurrentStep() const {
-  using Step = RepairStatus::Step;
-  if (rebuilder_.active() || deps_.installer.pending()) return Step::kReplaying;
-  if (LacksSpace() && leader_intact_) return Step::kNeedsSpace;
-  if (deps_.receiver.progress()) return Step::kFetching;
-  if (RebuildLacksSpace() || (HasCompleteLog() && !HasSpace())) return Step::kNeedsSpace;
-  return rebuild_error_ && (HasCompleteLog() || leader_intact_) ? Step::kRetrying
-                                                                : Step::kNeedsSource;
+  using enum RepairStatus::Step;
+  if (rebuilder_.active() || deps_.installer.pending()) return kReplaying;
+  if (LacksSpace() && leader_intact_) return kNeedsSpace;
+  if (deps_.receiver.progress()) return kFetching;
+  if (RebuildLacksSpace() || (HasCompleteLog() && !HasSpace())) return kNeedsSpace;
+  return rebuild_error_ && (HasCompleteLog() || leader_intact_) ? kRetrying : kNeedsSource;
 }
 
 RepairStatus DatabaseRepair::status() const {
