@@ -96,7 +96,7 @@ MAY_USE = {
 LAYERS = {
     "client": "include retry|types call net operations core recipes . testing",
     "storage/state": ". allowance|env|memory|history ranges|tombstones|values access|global commands watch db",
-    "src/node": "read host data_dir apply snapshot|write expiry|log|recovery repair .",
+    "src/node": "read host data_dir apply snapshot|write expiry|recovery repair log .",
     "src/http_api": "message health|parsing|sharing . console",
     "src/etcd_api": "proto rpc auth|cluster|gateway|kv|lease|snapshot watch concurrency .",
     "src/server": "proto protocol|util net scheduler|sessions|watch auth|global peer leader_transfer|metrics tracing rpc "

@@ -27,6 +27,16 @@ def records(*sizes):
     return b"".join(b"k/%05d\t%s\n" % (number, b"v" * size) for number, size in enumerate(sizes))
 
 
+def receive_frame(client):
+    """Returns the fields of the frame's header. A frame may arrive in parts."""
+    data = b""
+    while len(data) < 4 or len(data) < 4 + int.from_bytes(data[:4], "little"):
+        byte = client.recv(1)
+        assert byte, "the node closed the connection"
+        data += byte
+    return wire.FRAME.unpack_from(data)
+
+
 class LinkTest(unittest.TestCase):
     def start(self, size=3, secure=False, network=None):
         self.cluster = Cluster(size, network=network)
@@ -227,11 +237,11 @@ class SlowLinks(LinkTest):
         for flags, first_id in (0, 7), (FLAG_RECEIPTS, 0):
             with socket.create_connection(self.cluster[1].address, timeout=20) as client:
                 client.sendall(wire.frame(wire.HELLO, 1, wire.encode((1, wire.VERSION)), flags=flags))
-                self.assertEqual(wire.FRAME.unpack_from(client.recv(4096))[3], wire.FLAG_REPLY | flags)
+                self.assertEqual(receive_frame(client)[3], wire.FLAG_REPLY | flags)
                 client.sendall(ping[:10])
                 time.sleep(1)
                 client.sendall(ping[10:])
-                self.assertEqual(wire.FRAME.unpack_from(client.recv(4096))[2:5], (PING, wire.FLAG_REPLY, first_id))
+                self.assertEqual(receive_frame(client)[2:5], (PING, wire.FLAG_REPLY, first_id))
 
 
 class UnreachableLeader(LinkTest):

@@ -54,7 +54,7 @@ MEANINGS = {
         "peer-addr peer-route http-allowed-hosts http-api-route etcd-addr advertise-etcd-addr etcd-version "
         "etcd-tls-certificate etcd-tls-key etcd-tls-authority zone tls-authority tls-ca tls-certificate "
         "tls-key log-file otlp-endpoint",
-        "quorate-workload": "control endpoints history tls-authority tls-ca tls-certificate tls-key tls-name user",
+        "quorate-workload": "control endpoints history http-ports tls-authority tls-ca tls-certificate tls-key tls-name user",
     },
     "the option is not set, with a warning": {"quorated": "restore"},
     "the range is not restricted, and nothing is removed": {

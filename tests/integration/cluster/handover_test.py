@@ -5,7 +5,7 @@ import signal
 import time
 import unittest
 
-from cluster import Cluster
+from support import Cluster
 
 ELECTION_TIMEOUT = 4  # seconds
 SLOW_ELECTIONS = ("--election-timeout", f"{ELECTION_TIMEOUT}s")

@@ -10,6 +10,7 @@ from security_support import issue_expiring, needs_faketime
 from support import OK, Cluster
 
 FAILED, TRY_AGAIN = 1, 75
+RECORDS_BACKUPS = 15  # a feature version, which a new cluster reaches shortly after it is ready
 
 
 class ExitCodes(unittest.TestCase):
@@ -63,6 +64,7 @@ class Backups(unittest.TestCase):
         self.cluster = Cluster(1)
         clocks.ClockJump.prepare(self.cluster)
         self.enterContext(self.cluster).wait_ready()
+        wait_until(lambda: self.cluster[1].says("feature_version") >= RECORDS_BACKUPS, 30, self.cluster.logs)
 
     def restart(self, offset):
         node = self.cluster[1]
