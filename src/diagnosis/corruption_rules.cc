@@ -43,7 +43,7 @@ RepairSources RepairSourcesOf(const NodeStatus& status, const Histories& nodes) 
 // It also suits the releases that do not report the state of a repair.
 std::string RepairSourceAdvice(const NodeStatus& status, const Histories& nodes) {
   const RepairSources sources = RepairSourcesOf(status, nodes);
-  const std::string rule =
+  std::string rule =
       "The node repairs itself once an intact voter leads and its disk has space for a second copy";
   if (!sources.missing_voters.empty()) {
     return rule + ", so start or reconnect " + NameNodes(sources.missing_voters);
@@ -71,7 +71,7 @@ std::string DescribeRepairSpace(const Json& repair, const NodeStatus& status) {
 }
 
 std::string DescribeRepairFetch(const NodeStatus& status) {
-  const std::string text = "The repair is fetching a snapshot";
+  std::string text = "The repair is fetching a snapshot";
   if (!status.snapshot || status.snapshot->total_bytes == 0) return text;
   return text + " from " + NameNodes({status.snapshot->from}) + ", and has " +
          std::to_string(status.snapshot->received_bytes >> 20) + " of " +

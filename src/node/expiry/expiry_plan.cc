@@ -35,7 +35,7 @@ constexpr std::uint64_t kUnnamedMarginUs = 1'000'000;
 // Ascending IDs are cheaper to remove, because they share a cursor. That cursor also meets the rows
 // of the leases between them, so a corrupt database gets descending IDs.
 void AddLeaseCommands(std::vector<std::uint64_t> ids, bool corrupt, ExpiryPlan& plan) {
-  const auto add = [&](auto first, auto last) {
+  const auto add = [&](const auto& first, const auto& last) {
     plan.commands.emplace_back().mutable_expire_leases()->mutable_id()->Assign(first, last);
   };
   if (!ids.empty()) std::sort(ids.begin() + 1, ids.end());

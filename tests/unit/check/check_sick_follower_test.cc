@@ -44,10 +44,8 @@ class Cluster : public HistoryBuilder {
 
   // These calls begin at 11 s and end at 12 s.
   Cluster& Failed(int count, const std::string& level = "eventual", const std::string& more = "") {
-    for (int i = 0; i < count; ++i) {
-      Op("read", 11 * kSecond, 12 * kSecond, "fail",
-         R"(,"level":")" + level + '"' + kTimedOut + more);
-    }
+    const std::string fields = R"(,"level":")" + level + '"' + kTimedOut + more;
+    for (int i = 0; i < count; ++i) Op("read", 11 * kSecond, 12 * kSecond, "fail", fields);
     return *this;
   }
   Cluster& Served(int count, const std::string& level, const std::string& more = "") {
