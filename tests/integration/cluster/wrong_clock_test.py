@@ -10,7 +10,6 @@ from security_support import issue_expiring, needs_faketime
 from support import OK, Cluster
 
 FAILED, TRY_AGAIN = 1, 75
-RECORDS_BACKUPS = 15  # a feature version, which a new cluster reaches shortly after it is ready
 
 
 class ExitCodes(unittest.TestCase):
@@ -64,7 +63,6 @@ class Backups(unittest.TestCase):
         self.cluster = Cluster(1)
         clocks.ClockJump.prepare(self.cluster)
         self.enterContext(self.cluster).wait_ready()
-        wait_until(lambda: self.cluster[1].says("feature_version") >= RECORDS_BACKUPS, 30, self.cluster.logs)
 
     def restart(self, offset):
         node = self.cluster[1]
@@ -74,8 +72,11 @@ class Backups(unittest.TestCase):
         self.cluster.wait_ready()
 
     def back_up(self):
+        """A backup is recorded only if its node knows the age of its data, which takes a heartbeat after a start."""
+        wait_until(lambda: self.cluster[1].says("age_us") is not None, 30, self.cluster.logs)
         code, out, error = self.cluster.quorate("--json", "backup", "--dir", self.cluster.directory / "b", "--keep", 1)
         self.assertEqual(code, OK, error)
+        self.assertTrue(json.loads(out)["recorded"], error)
         return json.loads(out)
 
     def expect_overdue(self, overdue):
