@@ -48,7 +48,10 @@ class CrashStory(Story):
         """The stopped node loses its directory. The last repair replaces it as a member."""
         shutil.rmtree(node.files)
         node.joins = True
-        self.repairs.insert(0, lambda: self.insist("member", "replace", node.id))
+        # The end of the story must resume this command, because a repetition after its success would be rejected. Closing a
+        # generator expression leaves its source open.
+        replacement = self.insist("member", "replace", node.id)
+        self.repairs.insert(0, lambda: (pause for pause in replacement))
 
     def crash_and_start(self, node: Node) -> None:
         """SIGKILL keeps exactly the operations so far. A power cut may also undo those that no fsync covers."""
