@@ -271,7 +271,7 @@ class Client : public AsyncLeaseCalls {
   // to do first.
   Result<MemberList> ChangeMembers(const std::vector<MemberChange>& changes,
                                    const CallOptions& o = {});
-  // Has this member lead; 0: the one that lacks least. Answers once it does, and at once if it does
+  // Has this member lead; 0: the healthiest voter. Answers once it does, and at once if it does
   // already. Writes go on: those that come meanwhile wait for a moment.
   Result<Leadership> MoveLeader(std::uint64_t to = 0, const CallOptions& o = {});
 
