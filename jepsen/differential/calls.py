@@ -8,6 +8,7 @@ from typing import Any, NamedTuple
 from etcd_client import GrpcClient, GrpcError, JsonClient, JsonError, b64, unb64
 from etcd_client.calls import MESSAGE_NAMES, SCHEMA
 from etcd_client.chunks import check_range_chunks
+from etcd_client.routes import JSON_PATHS
 
 Fields = dict[str, Any]
 Address = tuple[str, int]
@@ -15,16 +16,10 @@ Address = tuple[str, int]
 DEADLINE_EXCEEDED, UNAVAILABLE = 4, 14
 ALL_KEYS = {"key": b"\0", "range_end": b"\0"}
 UNUSED_KEY = {"key": b"unused"}
+# The methods that may also be sent as JSON.
 ROUTES = {
-    "Range": "kv/range",
-    "Put": "kv/put",
-    "DeleteRange": "kv/deleterange",
-    "Txn": "kv/txn",
-    "Compact": "kv/compaction",
-    "LeaseGrant": "lease/grant",
-    "LeaseRevoke": "lease/revoke",
-    "LeaseTimeToLive": "lease/timetolive",
-    "LeaseLeases": "lease/leases",
+    method: JSON_PATHS[method]
+    for method in "Range Put DeleteRange Txn Compact LeaseGrant LeaseRevoke LeaseTimeToLive LeaseLeases".split()
 }
 
 

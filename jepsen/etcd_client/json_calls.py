@@ -1,6 +1,5 @@
 """Calls through the JSON gateway, with the arguments, replies and errors of GrpcClient."""
 
-import base64
 import json
 import socket
 import ssl
@@ -8,20 +7,10 @@ from collections.abc import Mapping
 from typing import Any
 
 from etcd_client.calls import MESSAGE_NAMES, SCHEMA, GrpcError, request_type
-from etcd_client.gateway import b64
+from etcd_client.gateway import b64, unb64
+from etcd_client.routes import JSON_PATHS
 from proto_schema import Message
 
-ROUTES = {
-    "Range": "kv/range",
-    "Put": "kv/put",
-    "DeleteRange": "kv/deleterange",
-    "Txn": "kv/txn",
-    "Compact": "kv/compaction",
-    "Watch": "watch",
-    **{f"Lease{name}": f"lease/{name.lower()}" for name in ("Grant", "KeepAlive", "Revoke", "TimeToLive")},
-    **{name: f"lock/{name.lower()}" for name in ("Lock", "Unlock")},
-    **{name: f"election/{name.lower()}" for name in ("Campaign", "Proclaim", "Leader", "Resign")},
-}
 LINE_END = b"\r\n"
 
 
@@ -48,7 +37,7 @@ def from_json(kind: str, value: Any) -> Any:
             )
         return message
     if kind == "bytes":
-        return base64.b64decode(value)
+        return unb64(value)
     return int(value) if kind in ("int64", "uint64") else value
 
 
@@ -71,7 +60,7 @@ class JsonCalls:
         headers = {"Host": self._host, "Content-Length": len(body), **(metadata or {})}
         head = "".join(f"{name}: {value}\r\n" for name, value in headers.items())
         self._socket.settimeout(self._timeout)
-        self._socket.sendall(f"POST /v3/{ROUTES[method]} HTTP/1.1\r\n{head}\r\n{body}".encode())
+        self._socket.sendall(f"POST /v3/{JSON_PATHS[method]} HTTP/1.1\r\n{head}\r\n{body}".encode())
         return self
 
     def result(self) -> Message:

@@ -7,6 +7,7 @@ from typing import Any
 
 from etcd_client import b64
 from etcd_client.calls import GRPC_ONLY, MESSAGE_NAMES, SCHEMA, request_type
+from etcd_client.routes import JSON_PATHS, POLICY_PATHS
 from harness.neighbours import stock as own
 from harness.neighbours.settings import GUEST, HISTORY_PREFIX
 from harness.neighbours.stock import BIG, JOBS, MANY, OWN, OWN_LEASE, Request, SCRATCH, SPARE_LEASE, Stock
@@ -63,53 +64,6 @@ HTTP_GENERATORS: Generators = {
     **_route("GET /v1/openapi.json", lambda _: [("", b"")]),
 }
 
-POLICY_PATHS = {
-    "AuthEnable": "auth/enable",
-    "AuthDisable": "auth/disable",
-    "UserAdd": "auth/user/add",
-    "UserGet": "auth/user/get",
-    "UserList": "auth/user/list",
-    "UserDelete": "auth/user/delete",
-    "UserChangePassword": "auth/user/changepw",
-    "UserGrantRole": "auth/user/grant",
-    "UserRevokeRole": "auth/user/revoke",
-    "RoleAdd": "auth/role/add",
-    "RoleGet": "auth/role/get",
-    "RoleList": "auth/role/list",
-    "RoleDelete": "auth/role/delete",
-    "RoleGrantPermission": "auth/role/grant",
-    "RoleRevokePermission": "auth/role/revoke",
-}
-JSON_PATHS = {
-    "Range": "kv/range",
-    "Put": "kv/put",
-    "DeleteRange": "kv/deleterange",
-    "Txn": "kv/txn",
-    "Compact": "kv/compaction",
-    "Watch": "watch",
-    "LeaseGrant": "lease/grant",
-    "LeaseRevoke": "lease/revoke",
-    "LeaseKeepAlive": "lease/keepalive",
-    "LeaseTimeToLive": "lease/timetolive",
-    "LeaseLeases": "lease/leases",
-    "MemberList": "cluster/member/list",
-    "Status": "maintenance/status",
-    "Alarm": "maintenance/alarm",
-    "MoveLeader": "maintenance/transfer-leadership",
-    "Snapshot": "maintenance/snapshot",
-    "Hash": "maintenance/hash",
-    "HashKV": "maintenance/hashkv",
-    "Defragment": "maintenance/defragment",
-    "Authenticate": "auth/authenticate",
-    "Lock": "lock/lock",
-    "Unlock": "lock/unlock",
-    "Campaign": "election/campaign",
-    "Proclaim": "election/proclaim",
-    "Leader": "election/leader",
-    "Observe": "election/observe",
-    "Resign": "election/resign",
-    **POLICY_PATHS,
-}
 ADMINISTRATIVE = {*POLICY_PATHS, "Compact", "MoveLeader", "Defragment"}  # as in native_requests.py
 ENDLESS = {"Watch", "Observe", "GET /v1/watch"}  # Their responses are streams that do not end.
 
