@@ -63,6 +63,7 @@ class EtcdServer::Impl final : public Http2Handler {
             .max_connections = max_connections,
             .max_body_bytes = kHttp2MaxBodyBytes,
             .connection_bytes = kHttp2ConnectionBytes,
+            .keeps_idle_connections = true,
             .is_urgent = EtcdApi::IsUrgent,
             .is_long_running = EtcdApi::IsLongRunning,
             .ends_at_shutdown = EtcdApi::IsWatch,

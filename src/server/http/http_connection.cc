@@ -53,6 +53,8 @@ HttpConnection::HttpConnection(boost::asio::io_context& io, Owner& owner,
   error_code ignored;
   request_.remote_address = stream_.socket().remote_endpoint(ignored).address();
   stream_.socket().set_option(boost::asio::ip::tcp::no_delay(true), ignored);
+  // Without a timeout, only TCP's keep-alive detects a client that has vanished.
+  if (profile.keeps_idle_connections) TuneSocket(stream_.socket(), kHttpIdleTimeout);
 }
 
 void HttpConnection::Start() {
@@ -115,7 +117,7 @@ void HttpConnection::Sweep(Clock::time_point now) {
   } else {
     pace_.OnNoBacklog();
   }
-  if (deadline_ >= now) return;
+  if (deadline_ >= now || (stage() == Stage::kIdle && owner_.KeepsIdleConnections())) return;
   if (kind_ != Kind::kShort) ++load_.stalled_streams;
   Close();
 }
@@ -192,7 +194,10 @@ void HttpConnection::Parse() {
   if (starts_request && !parser_.has_input()) return Read();
   auto progress = parser_.Parse(request_);
   if (progress && *progress == HttpRequestParser::Progress::kNeedsInput) {
-    if (starts_request) SetStage(Stage::kIncomplete);
+    if (starts_request) {
+      SetStage(Stage::kIncomplete);
+      SetTimeout(kHttpIdleTimeout);
+    }
     if (!waits_since_) waits_since_ = Clock::now();
     if (stage() == Stage::kIncomplete) return ReserveRequest() ? Read() : Close();
     return ReserveRequest() ? Read() : SendReply(owner_.RejectForMemory(*this));

@@ -45,6 +45,8 @@ class HttpConnection final : public PortConnection,
     virtual void OnHandshakeFailed(const HttpConnection& connection, const tls::Stream& stream) = 0;
     // The client has sent the HTTP/2 preface. The connection does nothing after this call.
     virtual void OnHttp2(HttpConnection& connection, tls::Stream stream, std::string input) = 0;
+    // True if a connection may currently stay idle beyond kHttpIdleTimeout.
+    virtual bool KeepsIdleConnections() const = 0;
     virtual HandshakeQueue& handshakes() = 0;
     virtual bool stopping() const = 0;
   };

@@ -39,7 +39,8 @@ inline constexpr std::size_t kHttpTlsBytes = 20 << 10;
 inline constexpr std::size_t kHttpRequestBytes = 6 << 10;
 
 inline constexpr std::chrono::seconds kHttpHandshakeTimeout{10};
-inline constexpr std::chrono::seconds kHttpIdleTimeout{60};  // until a request's header is complete
+// For the start of the next request, and again for the rest of its header.
+inline constexpr std::chrono::seconds kHttpIdleTimeout{60};
 // For the body of a request. A reply only has to make progress within this time.
 inline constexpr std::chrono::seconds kHttpTransferTimeout{30};
 // How long a connection waits for the client to close, after its last reply.

@@ -30,6 +30,8 @@ struct HttpProfile {
   std::optional<std::size_t> max_connections{};
   std::uint64_t max_body_bytes = kHttpMaxBodyBytes;
   std::size_t connection_bytes = kHttpConnectionBytes;  // with the costliest version of HTTP
+  // Suspends kHttpIdleTimeout between requests, while connections and memory are plentiful.
+  bool keeps_idle_connections = false;
   // Selects the requests that may use the memory reserve.
   bool (*is_urgent)(const HttpRequest&) = HttpApi::IsUrgent;
 

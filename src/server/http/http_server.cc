@@ -157,6 +157,14 @@ void HttpServer::OnClosed(PortConnection& connection) {
   if (--load_.connections == 0 && stopping_) io_.stop();
 }
 
+// A timeout races with a client that polls at the same interval. It applies again from half of the
+// limits, so that leaked connections do not use up the places, or the descriptors of other ports.
+bool HttpServer::KeepsIdleConnections() const {
+  return profile_.keeps_idle_connections &&
+         load_.connections <= std::min(connection_limit_, listener_->descriptor_limit()) / 2 &&
+         !account_->IsMemoryScarce();
+}
+
 // Returns false if no connection is in that stage.
 bool HttpServer::CloseOldest(Stage stage) {
   PortConnection::List& list = connections(stage);

@@ -80,6 +80,7 @@ class HttpServer final : private HttpConnection::Owner {
   void OnHandshakeFailed(const HttpConnection& connection, const tls::Stream& stream) override;
   void OnHttp2(HttpConnection& connection, tls::Stream stream, std::string input) override;
   void OnClosed(PortConnection& connection) override;
+  bool KeepsIdleConnections() const override;
   HandshakeQueue& handshakes() override { return handshakes_; }
   bool stopping() const override { return stopping_; }
 

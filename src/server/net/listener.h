@@ -31,6 +31,7 @@ class Listener {
   void Stop();
   // Closes each new connection at once while the process has this many descriptors open.
   void SetDescriptorLimit(std::size_t limit) { descriptor_limit_ = limit; }
+  std::size_t descriptor_limit() const { return descriptor_limit_; }
   // True if the descriptor of this accepted socket shows that the limit is near.
   bool IsNearLimit(boost::asio::ip::tcp::socket& socket) const {
     return std::cmp_greater_equal(socket.native_handle(), descriptor_limit_ / 8 * 7);

@@ -314,6 +314,14 @@ SECTIONS = {
             count,
             "The last sixteenth is for users with at most 16. The longest idle connection closes, or else the new one",
         ),
+        Limit(
+            "Time between two HTTP/1.1 requests",
+            HTTP,
+            "kHttpIdleTimeout",
+            seconds,
+            "The connection closes, but only if memory is scarce, or the port's connections exceed half of their limit "
+            "or of the file descriptors for clients",
+        ),
         Limit("HTTP/2 streams of one connection", HTTP2, "kHttp2MaxStreamsPerConnection", count, "The client waits"),
         Limit(
             "HTTP/2 streams in all", HTTP2, "kHttp2MaxStreams", count, "`REFUSED_STREAM`, except for 32 per connection"
