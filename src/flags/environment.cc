@@ -36,6 +36,7 @@ const std::vector<std::string>& KnownVariables() {
       "QUORATE_ETCD_SERIALIZABLE", "QUORATE_ETCD_TOKEN_TTL", "QUORATE_ETCD_MAX_TXN_OPS",
       "QUORATE_MAX_ETCD_CONNECTIONS", "QUORATE_ETCD_VERSION", "QUORATE_ETCD_TLS_AUTHORITY",
       "QUORATE_ETCD_TLS_CERTIFICATE", "QUORATE_ETCD_TLS_KEY", "QUORATE_MAX_IDEMPOTENCY_BYTES",
+      "QUORATE_SHORT_REVISIONS",
       // quorate::testing and `quorate test`
       "QUORATED_BINARY", "QUORATE_FAULT_SEED", "QUORATE_HTTP", "QUORATE_HTTP_ENDPOINTS",
       // Set by `quorate lock` for its child process, or used by tests.

@@ -136,7 +136,7 @@ class ThreeNodes(Programs):
         self.quorated("--help")
         self.quorated("--version", says="quorated ")
         known = self.quorated(f"--config {self.config} --print-config")
-        for name in (*settings(self.cluster[2]), "bootstrap", "restore"):
+        for name in (*settings(self.cluster[2]), "bootstrap", "restore", "short-revisions"):
             self.assertRegex(known, rf"(?m)^{name}=")
         self.quorated("--print-config", env={"QUORATED_CONFIG": str(self.config)}, says=str(self.cluster[2].data_dir))
         self.quorated("--dev --print-config", says="dev=true")

@@ -62,7 +62,7 @@ Status ChooseClusterId(const ConvertOptions& options, const Input& input, Conver
 std::uint64_t AbortBump(std::uint64_t revision) {
   constexpr std::chrono::seconds kPeriod = std::chrono::days(kAbortDays);
   const auto later = std::chrono::system_clock::now() + kPeriod;
-  const std::uint64_t margin = storage::kConvertedIndexesPerSecond * kPeriod.count();
+  const std::uint64_t margin = storage::kShortIndexesPerSecond * kPeriod.count();
   return storage::FirstIndexAfterConversion(revision, later) + margin - revision;
 }
 

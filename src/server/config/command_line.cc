@@ -195,6 +195,13 @@ void DeclareIdentity(Declaration& declare, Flags& flags) {
               "Force a new single-member cluster from this data directory, after a majority is "
               "permanently lost. Writes that this node did not receive are lost. Pass '?' for a "
               "dry run, which prints the last log entry and the confirmation code to pass here");
+  declare.AddSwitch(
+      "short-revisions", options.short_revisions,
+      "Keep revisions at 14 digits after --restore or --recover-alone, for etcd clients that round "
+      "longer numbers, such as APISIX. Set it on every node. Revisions and fencing tokens can then "
+      "go back: after an earlier restore without it, above 65,536 writes a second on average, or "
+      "if "
+      "restores follow each other within about an hour");
   declare
       .AddParsed(
           "hold-feature-version", options.replica.raft.feature_hold, "off",

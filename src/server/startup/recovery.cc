@@ -14,13 +14,13 @@
 
 #include "client/common/validation.h"
 #include "src/node/recovery/restore.h"
+#include "src/server/startup/first_index.h"
 #include "src/server/startup/force_new_cluster.h"
 #include "src/server/startup/join.h"
 #include "src/server/startup/mistakes.h"
 #include "src/server/util/clock.h"
 #include "storage/files/backup.h"
 #include "storage/files/copy_on_write.h"
-#include "storage/files/first_index.h"
 #include "storage/files/inodes.h"
 #include "storage/files/posix_file_system.h"
 #include "storage/state/access/access_control.h"
@@ -300,13 +300,6 @@ storage::Result<storage::RecoveredNode> RecoverLastCopy(Recovered& node,
   return recovered;
 }
 
-raft::Index FirstIndexNow(const storage::HistoryStatus& history) {
-  const auto now = std::chrono::system_clock::now();
-  return history.awaits_first_entry()
-             ? storage::FirstIndexAfterConversion(history.imported_through, now)
-             : storage::FirstIndexAfterRestore(now);
-}
-
 }  // namespace
 
 void StartupProgress::SetActivity(std::string activity) {
@@ -379,15 +372,10 @@ storage::Result<Recovered> Recover(const ServerOptions& given, std::uint64_t clu
              {{"index", result.state->applied().index}});
   }
   result.origin = {.cluster_id = result.directory->identity().kept_cluster_id,
-                   .first_index = FirstIndexNow(result.state->history())};
+                   .first_index = ChooseFirstIndex(options, *result.state)};
   const bool restored = result.log.recovery.base_configuration.incarnation == 0 &&
                         result.log.recovery.configurations.empty();
-  if (restored &&
-      result.state->applied().index > result.origin.first_index + raft::kHistoryIndexes) {
-    log.Warn(
-        "this machine's clock is behind that of the backup, so the restored cluster may repeat "
-        "indexes. Correct the clock, and restore again");
-  }
+  if (restored) LogFirstIndex(result.origin.first_index, options, *result.state, log);
   if (restored && !options.restore.empty()) LogRestoredAccess(result.state->access().get(), log);
   auto evidence =
       RecoverRollbackState(*result.files, *result.directory, RandomUuid().low, node->damaged);

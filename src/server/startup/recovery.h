@@ -5,6 +5,7 @@
 //   join.h                --join: waits until the cluster admits this node
 //   join_responder.h      tells other clusters that this node waits for a different one
 //   force_new_cluster.h   --recover-alone: disaster recovery from one surviving node
+//   first_index.h         the index at which a restored or recovered cluster starts
 //   peer_routes.h         the addresses at which the other members are dialled
 #pragma once
 
