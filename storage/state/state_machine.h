@@ -265,6 +265,9 @@ class StateMachine {
 
   // The settings and the size of the history, as of applied() or a little later. Any thread.
   virtual HistoryStatus history() const { return {}; }
+  // The last floor that a client set, by a compaction or by switching history on or off. It is 0 if
+  // this object has applied no such command. As recent as history(). Any thread.
+  virtual raft::Index requested_floor() const { return 0; }
   // As of applied() or a little later. Any thread.
   virtual BackupRecord backups() const { return {}; }
 

@@ -1,17 +1,19 @@
-"""Streams of the etcd API survive a stall of their node, and quiet watches resume after a planned restart."""
+"""Streams of the etcd API survive a stall of their node, and quiet watches resume after a restart."""
 
 import base64
+import os
 import time
 import unittest
 
-from etcd_client import GrpcError
-from etcd_support import EtcdTest
+from cluster import wait_until
+from etcd_client import GrpcError, b64
+from etcd_support import EtcdTest, keys_under
 
-UNAVAILABLE = 14
+OUT_OF_RANGE, UNAVAILABLE = 11, 14
 HAS_LEADER = {"hasleader": "true"}
 
 
-class ThreeNodes(EtcdTest):
+class WatchTest(EtcdTest):
     size = 3
 
     def watch(self, node, metadata=None, **fields):
@@ -27,6 +29,43 @@ class ThreeNodes(EtcdTest):
         except GrpcError as error:
             self.assertEqual((error.code, error.message), (UNAVAILABLE, "etcdserver: server stopped"))
         return position
+
+    def put(self, key, value="v"):
+        return self.grpc(self.cluster.leader()).call("Put", key=key, value=value).header.revision
+
+    def restart(self, node):
+        node.terminate()
+        node.start()
+        self.cluster.wait_ready()
+
+    def check_resumes(self, node, position, key, keys=None):
+        """Writes `key`, which must be the next event of a watch of that key or of the range `keys`."""
+        stream, _ = self.watch(node, start_revision=position + 1, **(keys or {"key": key}))
+        written = self.put(key)
+        self.assertEqual([event.kv.mod_revision for event in stream.receive().events], [written])
+
+    def check_cancelled(self, node, position, key):
+        stream, _ = self.watch(node, start_revision=position + 1, key=key)
+        self.assertGreater(stream.receive().compact_revision, position + 1)
+
+
+class ThreeNodes(WatchTest):
+    def test_only_a_watch_that_asked_for_progress_gets_it_at_a_restart(self):
+        node, position = self.cluster[1], self.put("plain")
+        plain, _ = self.watch(node, key="plain")
+        asking, _ = self.watch(node, key="plain", progress_notify=True)
+        newest = self.put("other")
+        self.restart(node)
+        self.assertIsNone(self.last_position(plain, None))
+        self.assertGreaterEqual(self.last_position(asking, 0), newest)
+        self.check_resumes(node, position, "plain")
+
+    def test_a_compaction_cancels_a_quiet_watch_at_every_node(self):
+        position = self.put("other")
+        self.put("other")
+        self.grpc().call("Compact", revision=self.put("other"))
+        for node in self.cluster:
+            self.check_cancelled(node, position, "unchanged")
 
     def test_quiet_watches_resume_after_a_compaction_and_a_restart(self):
         leader = self.cluster.leader()
@@ -67,6 +106,94 @@ class ThreeNodes(EtcdTest):
         self.cluster.wait_ready()
         written = client.call("Put", key="stalled").header.revision
         self.assertEqual([event.kv.mod_revision for event in watch.receive().events], [written])
+
+
+class ShortRetention(WatchTest):
+    flags = ("--watch-bytes", "256KiB", "--segment-bytes", "64KiB", "--log-retain", "64KiB", "--log-max", "256KiB")
+
+    @classmethod
+    def setUpClass(cls):
+        super().setUpClass()
+        cls.cluster.enable_history("", retention="4s")
+
+    def pass_the_retention(self):
+        """Also displaces all earlier changes from the nodes' memory."""
+        written = [self.put("other", b"v" * 100_000) for _ in range(6)]
+        client = self.grpc(self.cluster.leader())
+
+        def is_compacted():
+            try:
+                client.call("Range", key="absent", revision=written[0])
+            except GrpcError as error:
+                return error.code == OUT_OF_RANGE
+            return False
+
+        wait_until(is_compacted, 30, "the floor does not rise", interval=0.2)
+
+    def install_a_snapshot(self, node):
+        node.terminate()
+        leader, missed = self.cluster.leader(), self.put("other")
+
+        def log_is_compacted():
+            self.put("filler", os.urandom(100_000))
+            self.cluster.quorate("snapshot", ids=(leader.id,))
+            return leader.says("log_first_index") > missed
+
+        wait_until(log_is_compacted, 30, self.cluster.logs)
+        node.start()
+        wait_until(lambda: node.says("snapshots_installed"), 30, self.cluster.logs)
+        self.cluster.wait_ready()
+
+    def test_only_an_unchanged_range_resumes_after_a_crash(self):
+        position = self.put("deleted")
+        self.put("changed")
+        self.grpc().call("DeleteRange", key="deleted")
+        self.pass_the_retention()
+        self.cluster[1].kill()
+        self.cluster[1].start()
+        self.cluster.wait_ready()
+        for node in self.cluster:
+            self.check_cancelled(node, position, "changed")
+            self.check_cancelled(node, position, "deleted")
+            self.check_resumes(node, position, f"key{node.id}")
+            self.check_resumes(node, position, f"prefix{node.id}/a", keys_under(f"prefix{node.id}"))
+        creation = {"key": b64("json/a"), "range_end": b64("json/m"), "start_revision": position + 1}
+        lines = self.gateway().stream("watch", {"create_request": creation})
+        self.addCleanup(lines.close)
+        lines.receive()
+        self.put("json/b")
+        self.assertEqual([event["kv"]["key"] for event in lines.receive()["result"]["events"]], [b64("json/b")])
+
+    def test_a_quiet_watch_survives_a_rolling_restart_without_a_response(self):
+        position = self.put("other")
+        self.pass_the_retention()
+        for node in self.cluster:
+            stream, _ = self.watch(node, key="rolling", start_revision=position + 1)
+            self.restart(node)
+            self.assertIsNone(self.last_position(stream, None))
+        self.check_resumes(self.cluster[1], position, "rolling")
+
+    def test_a_watch_among_busy_neighbours_is_told_its_position(self):
+        node = self.cluster[1]
+        stream, position = self.watch(node, key="jobs/1500x")
+        client = self.grpc(self.cluster.leader())
+        for first in range(0, 3000, 100):
+            client.call("Txn", success=[{"request_put": {"key": f"jobs/{first + n:04}"}} for n in range(100)])
+        self.pass_the_retention()
+        self.restart(node)
+        self.check_cancelled(node, position, "jobs/1500x")
+        self.check_resumes(node, self.last_position(stream, position), "jobs/1500x")
+
+    def test_a_raft_snapshot_cancels_no_watch_that_another_member_knows_about(self):
+        leader = self.cluster.leader()
+        first, second = (node for node in self.cluster if node is not leader)
+        stream, position = self.watch(leader, key="told")
+        self.install_a_snapshot(first)
+        self.pass_the_retention()
+        self.check_resumes(first, position, "confirmed")
+        self.install_a_snapshot(second)
+        self.restart(leader)
+        self.assertGreater(self.last_position(stream, position), position)
 
 
 if __name__ == "__main__":

@@ -13,6 +13,7 @@
 #include "quorate/level.h"
 #include "quorate/options.h"
 #include "src/etcd_api/rpc/reported_state.h"
+#include "src/etcd_api/rpc/resume_forecast.h"
 #include "src/etcd_api/rpc/version.h"
 #include "src/http_api/message/call_inbox.h"
 #include "src/memory/pool.h"
@@ -49,6 +50,9 @@ struct Node {
   std::string version{kEtcdVersion};                   // the etcd release that the port reports
   int max_txn_operations = kDefaultEtcdTxnOperations;  // in one list of a Txn
   Store* store = nullptr;                              // for snapshots and hashes
+  // The last floor that a client has set, as with Compact, or 0 if this node remembers none.
+  std::function<std::uint64_t()> requested_floor = [] { return std::uint64_t{0}; };
+  ResumeForecast resume_forecast{};  // set when the node begins to stop
   // Starts defragmenting this node's database, and returns at once.
   std::function<void()> defragment = [] {};
   // Renders /metrics, and later passes the text to its argument on the thread of `loop`.

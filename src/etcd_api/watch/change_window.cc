@@ -23,6 +23,10 @@ bool Selects(const Interest& interest, const KeyChange& change) {
          (range.last.empty() || change.key < range.last);
 }
 
+bool IsIncomplete(const Interest& interest, const KeyChange& change) {
+  return change.revision < interest.floor || (!change.deleted && !change.record);
+}
+
 Item ItemOf(const std::string& key, std::string value, const RecordMeta& record) {
   return {.key = key,
           .value = std::move(value),
@@ -134,7 +138,7 @@ Selection ChangeWindow::Select(const Interest& interest, std::uint64_t position,
     for (; offset != offsets.end() && entries_[*offset].change.revision == revision; ++offset) {
       Entry& entry = entries_[*offset];
       if (!Selects(interest, entry.change)) continue;
-      if (!entry.change.deleted && !entry.change.record) selection.incomplete = true;
+      if (IsIncomplete(interest, entry.change)) selection.incomplete = true;
       if (entry.event.empty()) Encode(entry);
       const bool with_previous = interest.previous && revision > floor;
       const std::size_t size = with_previous ? entry.event.size() : entry.without_previous;

@@ -34,6 +34,7 @@ struct Interest {
   bool puts = true;
   bool deletes = true;
   bool previous = false;
+  std::uint64_t floor = 0;  // when the watch was created. An event below it counts as removed
 };
 
 // The events of whole revisions for one message.
@@ -44,7 +45,7 @@ struct Selection {
   std::uint64_t last_event = 0;  // its revision; 0 if there are no events
   std::size_t examined = 0;      // the number of changes
   // The revision after `through` has no complete event, because history was off when it was
-  // written.
+  // written, or because it is below Interest::floor.
   bool incomplete = false;
 };
 

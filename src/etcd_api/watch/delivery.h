@@ -1,6 +1,7 @@
 // The watches of one stream. Sends their events and progress while the client reads them.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -12,6 +13,7 @@
 #include <string_view>
 #include <unordered_map>
 
+#include "src/etcd_api/rpc/resume_forecast.h"
 #include "src/etcd_api/watch/change_window.h"
 #include "src/etcd_api/watch/feed.h"
 #include "src/etcd_api/watch/hub.h"
@@ -28,6 +30,8 @@ struct WatchSpec {
   bool fragments = false;
   bool periodic_progress = false;
   memory::Charge memory{};  // of the watch itself
+  // Without any event, the client would resume after this revision or a later one.
+  std::uint64_t resumes_after = 0;
 };
 
 // A stream ends when a watch has waited this long for memory. Its client then resumes.
@@ -63,8 +67,12 @@ class Delivery {
   // Returns true if every watch has sent its events up to revision(). Otherwise it arranges that
   // they will.
   bool CatchUp();
-  // Reports the position of every watch that is ahead of what its client would resume from.
-  void SendLastProgress();
+  // Marks the watches that could resume below the floor, because their range is unchanged. Returns
+  // the one with the oldest position.
+  std::optional<QuietRange> MarkQuietWatches(const ResumeForecast& forecast);
+  // Reports the position to each watch that asked for progress, or that may be cancelled when it
+  // resumes below `floor`. The marked watches may be cancelled only below `quiet_floor`.
+  void SendLastProgress(std::uint64_t floor, std::uint64_t quiet_floor);
 
  private:
   // The memory with which a watch can read and send its next events.
@@ -93,6 +101,9 @@ class Delivery {
     std::optional<Needs> needs{};
     memory::Charge reserved{};  // for its next message
     std::optional<Clock::time_point> starved_at{};
+    bool quiet = false;  // see MarkQuietWatches()
+
+    std::uint64_t resume_revision() const { return std::max(spec.resumes_after, last_event) + 1; }
   };
 
   struct UnfinishedRevision {
@@ -129,6 +140,7 @@ class Delivery {
   static std::uint64_t Reached(const Watch& idle_watch);
   bool ExtendFeeds(std::uint64_t revision);
   bool AnswerProgress();
+  void SendStreamProgress(std::uint64_t revision);
 
   Hub& hub_;
   Responder& responder_;
@@ -136,6 +148,7 @@ class Delivery {
   const Clock::duration max_memory_wait_;
   std::uint64_t revision_ = 0;
   std::uint64_t floor_ = 0;
+  std::uint64_t requested_floor_ = 0;
 
   // Each watch is in one of these lists.
   Watches behind_;  // they have no feed, and take turns to fetch a page

@@ -8,6 +8,7 @@
 #include "base/key_set.h"
 #include "client/types/errors.h"
 #include "src/etcd_api/watch/change_window.h"
+#include "src/etcd_api/watch/other_members.h"
 
 namespace quorate::etcd_api::watch {
 namespace {
@@ -79,6 +80,10 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
 
   void NextPage(PageRequest request, PageCallback done) override {
     AskForPage({std::move(request), std::move(done)});
+  }
+
+  void AskOthers(QuietRange quiet, OthersCallback done) override {
+    AskOtherMembers(node_, user_, std::move(quiet), std::move(done));
   }
 
   Clock::time_point fresh_at() const override { return fresh_at_; }
@@ -174,6 +179,7 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
                               "history was switched off, or has a new prefix")));
     }
     ClusterState state{.revision = history.position().index, .floor = history.status.floor};
+    state.requested_floor = std::min(node_.requested_floor(), state.floor);
     if (user_->name().empty()) {  // the client connects as a member
       state.permissions.scopes = {AllKeys()};
       return read.done(std::move(state));
@@ -212,14 +218,22 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
     return permissions;
   }
 
+  void OnCompacted(Error error, PageRead read) {
+    QuietRange quiet{read.request.range, read.request.after};
+    error.have = std::max(error.have, quiet.after + 2);
+    AskOthers(std::move(quiet),
+              [error = std::move(error), done = std::move(read.done)](const OthersAnswer& answer) {
+                if (answer.unchanged_through == 0) return done(tl::make_unexpected(error));
+                done(ChangePage{.next = {.index = answer.unchanged_through}});
+              });
+  }
+
   void OnPage(Result<ChangePage> page, PageRead read) {
     const Clock::time_point now = Clock::now();
     const std::uint64_t after = read.request.after;
-    if (!page && IsFinal(page.error())) {
-      Error& error = page.error();
-      if (error.code == ErrorCode::kCompacted) error.have = std::max(error.have, after + 2);
-      return read.done(std::move(page));
-    }
+    if (!page && page.error().code == ErrorCode::kCompacted)
+      return OnCompacted(std::move(page.error()), std::move(read));
+    if (!page && IsFinal(page.error())) return read.done(std::move(page));
     const bool fresh = page && page->trouble.empty();
     if (!fresh) avoid_local_until_ = now + kLocalNodePause;
     if (page) {

@@ -1,5 +1,6 @@
 #include "src/etcd_api/watch/stream.h"
 
+#include <algorithm>
 #include <boost/asio/post.hpp>
 #include <string>
 #include <utility>
@@ -110,7 +111,7 @@ void Stream::Run() {
   scheduled_ = false;
   ExecuteRequests();
   if (delivery_.Pump()) Schedule();
-  if (draining_ && delivery_.CatchUp()) return Stop();
+  if (draining_ && delivery_.CatchUp() && !awaits_others_) return Stop();
   if (!MustPause() && std::exchange(paused_, false)) {
     exchange_->call->PauseReading(false);
   }
@@ -177,6 +178,7 @@ void Stream::Create(Request request) {
     spec.id = next_id_++;
   }
   // After a disconnection, clients resume a watch without a start from the revision of `created`.
+  spec.resumes_after = (spec.interest.start == 0 ? revision : spec.interest.start) - 1;
   if (spec.interest.start == 0) spec.interest.start = revision + 1;
   responder_.Created(spec.id, revision);
   delivery_.Add(std::move(spec), *std::move(slot));
@@ -190,9 +192,26 @@ void Stream::Drain() {
   });
 }
 
+void Stream::CheckQuietWatches() {
+  std::optional<QuietRange> oldest = delivery_.MarkQuietWatches(exchange_->node.resume_forecast);
+  if (!oldest) return;
+  awaits_others_ = true;
+  hub_->CheckOthers(*std::move(oldest), [weak = weak_from_this()](bool can_resume) {
+    const auto self = weak.lock();
+    if (self == nullptr) return;
+    self->awaits_others_ = false;
+    self->quiet_can_resume_ = can_resume;
+    self->Schedule();
+  });
+}
+
 void Stream::Stop() {
   if (exchange_->call->ended()) return;
-  if (!delivery_.IsWithinRevision()) delivery_.SendLastProgress();
+  const Node& node = exchange_->node;
+  const std::uint64_t requested = node.requested_floor();
+  const std::uint64_t floor = std::max(node.resume_forecast.floor, requested);
+  if (!delivery_.IsWithinRevision())
+    delivery_.SendLastProgress(floor, quiet_can_resume_ ? requested : floor);
   exchange_->Fail(EtcdError(Code::kUnavailable, "server stopped"));
 }
 

@@ -1,4 +1,5 @@
-// Gives the etcd API's snapshots, hashes and Defragment access to this node's database and disk.
+// Gives the etcd API's snapshots, hashes, watches and Defragment access to this node's database and
+// disk.
 #pragma once
 
 #include <atomic>
@@ -27,10 +28,10 @@ class LocalStore final : public etcd_api::Store {
   storage::Status CheckSpace() override;
   // Any thread. The next Follow() passes the request on.
   void Defragment() { defragment_requested_ = true; }
-
- private:
+  // Any thread. Null while the node replaces its database.
   std::shared_ptr<const storage::StateMachine> state();
 
+ private:
   const std::string data_dir_;
   const std::unique_ptr<storage::FileSystem> files_;
   Mutex file_name_mutex_;

@@ -47,6 +47,7 @@ class StateApplier {
   // These are as in StateMachine.
   SessionStats stats() const;
   HistoryStatus history() const;
+  raft::Index requested_floor() const;
   BackupRecord backups() const;
   std::optional<raft::Configuration> configuration() const;
   std::shared_ptr<const AccessPolicy> access() const { return access_.Get(); }
@@ -88,6 +89,7 @@ class StateApplier {
   mutable Mutex published_mutex_;
   SessionStats published_stats_ QUORATE_GUARDED_BY(published_mutex_);
   HistoryStatus published_history_ QUORATE_GUARDED_BY(published_mutex_);
+  raft::Index published_requested_floor_ QUORATE_GUARDED_BY(published_mutex_) = 0;
   BackupRecord published_backups_ QUORATE_GUARDED_BY(published_mutex_);
   std::optional<raft::Configuration> configuration_ QUORATE_GUARDED_BY(published_mutex_);
 };

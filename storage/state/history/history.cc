@@ -71,6 +71,7 @@ void History::Change(const wire::ChangeHistory& command, KeySpace& rows, Applied
     status.max_bytes = enable ? wire::kDefaultHistoryBytes : 0;
     QUORATE_INJECTED_BUG(kHistoryHidesEarlyWrites) new_cluster_ = status.floor == 0;
     RaiseFloor(std::exchange(new_cluster_, false) ? 1 : applied.index);
+    requested_floor_ = status.floor;
   }
   if (enable && command.has_retention_us()) status.retention_us = command.retention_us();
   if (enable && command.has_max_bytes()) status.max_bytes = command.max_bytes();
@@ -90,6 +91,7 @@ void History::Compact(const wire::CompactHistory& command, KeySpace& rows, Appli
     applied.have = state_.status.floor;
   } else {
     RaiseFloor(floor);
+    requested_floor_ = floor;
     // Entry 1 changes no key. Passing it records the compaction, which etcd accepts only once.
     if (floor == 1) state_.status.removed_below = 2;
     WriteState(rows);

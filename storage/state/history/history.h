@@ -34,6 +34,8 @@ class History {
 
   const HistoryStatus& status() const { return state_.status; }
   bool Covers(std::string_view key) const { return state_.status.Covers(key); }
+  // As in StateMachine. It is not stored, so no command may depend on it.
+  raft::Index requested_floor() const { return requested_floor_; }
 
   // These two set the outcome, `have` and the result in `applied`, whose index must be set.
   // Change() may answer kRejected or kOtherPrefix. Compact() may answer kNoHistory, kCompacted or
@@ -96,6 +98,7 @@ class History {
   bool dirty_ = false;  // state_ differs from its row
   bool new_cluster_ = false;
   bool has_new_cluster_row_ = false;
+  raft::Index requested_floor_ = 0;
   raft::Index index_ = 0;
   std::uint32_t entry_changes_ = 0;
   std::uint64_t entry_bytes_ = 0;

@@ -95,6 +95,28 @@ TEST(EtcdWatch, StartsAtTheFloorButNotBelowIt) {
   EXPECT_EQ(port.Told(), "1@12 created;1@12 canceled 12;");
 }
 
+TEST(EtcdWatch, StartsBelowTheFloorOnlyWithoutAnEventThere) {
+  for (const bool fragments : {false, true}) {
+    Port port;
+    port.source->knows_all_changes = true;
+    port.source->Put({"a"});
+    port.source->floor = port.source->Put({"b"});
+    const auto told = [&](const char* key) {
+      pb::WatchRequest request = Creation(key, "", 11);
+      request.mutable_create_request()->set_fragment(fragments);
+      port.Send(request);
+      return port.Told();
+    };
+    EXPECT_EQ(told("a"), "0@14 created;0@14 canceled 14;");
+    EXPECT_EQ(told("b"), "1@14 created;1@14 +b;");
+    EXPECT_EQ(told("c"), "2@14 created;");
+    port.source->requested_floor = 12;
+    EXPECT_EQ(told("c"), "3@14 created;3@14 canceled 14;");
+    port.source->Put({"c"});
+    EXPECT_EQ(port.Told(), "2@16 +c;");
+  }
+}
+
 TEST(EtcdWatch, ConfirmsTheCancellationOfACompactedWatchOnce) {
   Port port;
   port.source->floor = port.source->Put({"a"});

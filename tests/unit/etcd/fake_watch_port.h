@@ -34,6 +34,9 @@ class FakeSource final : public watch::Source {
   void NextPage(watch::PageRequest request, PageCallback done) override {
     requests.emplace_back(std::move(request), std::move(done));
   }
+  void AskOthers(watch::QuietRange quiet, OthersCallback done) override {
+    inquiries.emplace_back(std::move(quiet), std::move(done));
+  }
   Clock::time_point fresh_at() const override { return fresh; }
 
   // Writes the keys at one revision, and leaves a gap before it.
@@ -52,7 +55,7 @@ class FakeSource final : public watch::Source {
     if (state_reads.empty()) return false;
     const StateCallback done = std::move(state_reads.front());
     state_reads.pop_front();
-    done(watch::ClusterState{revision, floor, permissions});
+    done(watch::ClusterState{revision, floor, permissions, requested_floor});
     return true;
   }
 
@@ -69,6 +72,8 @@ class FakeSource final : public watch::Source {
 
   std::uint64_t revision = 10;
   std::uint64_t floor = 5;
+  std::uint64_t requested_floor = 0;
+  bool knows_all_changes = false;  // also those below the floor
   watch::Permissions permissions{.scopes = {Range::Prefix("p/")}};
   Clock::time_point fresh{};
   std::vector<KeyChange> log;
@@ -76,6 +81,7 @@ class FakeSource final : public watch::Source {
   bool early_progress = false;       // the injected bug: a full page claims the newest revision
   std::deque<StateCallback> state_reads;
   std::vector<std::pair<watch::PageRequest, PageCallback>> requests;
+  std::vector<std::pair<watch::QuietRange, OthersCallback>> inquiries;
 
  private:
   Result<ChangePage> PageFor(const watch::PageRequest& request) const {
@@ -84,7 +90,8 @@ class FakeSource final : public watch::Source {
     if (std::ranges::none_of(permissions.scopes, allows)) {
       return Failure<ChangePage>(ErrorCode::kDenied);
     }
-    if (request.after + 1 < floor) return Failure<ChangePage>(ErrorCode::kCompacted, floor);
+    if (request.after + 1 < floor && !knows_all_changes)
+      return Failure<ChangePage>(ErrorCode::kCompacted, floor);
     ChangePage page{.next = {.index = revision}};
     for (const KeyChange& change : log) {
       if (change.revision <= request.after || change.key < request.range.first) continue;

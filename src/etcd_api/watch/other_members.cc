@@ -1,0 +1,91 @@
+#include "src/etcd_api/watch/other_members.h"
+
+#include <boost/asio/steady_timer.hpp>
+#include <chrono>
+#include <cstddef>
+#include <utility>
+
+namespace quorate::etcd_api::watch {
+namespace {
+
+// A member that has just fallen silent delays the cancellation of a watch by this much.
+constexpr std::chrono::seconds kMaxInquiryTime{1};
+
+class MemberInquiry : public std::enable_shared_from_this<MemberInquiry> {
+ public:
+  MemberInquiry(const Node& node, std::shared_ptr<http_api::UserClient> user, QuietRange quiet,
+                Source::OthersCallback done)
+      : node_(node),
+        user_(std::move(user)),
+        quiet_(std::move(quiet)),
+        done_(std::move(done)),
+        timer_(node.loop, kMaxInquiryTime) {}
+
+  void Start() {
+    timer_.async_wait(
+        [self = shared_from_this()](const boost::system::error_code&) { self->Finish({}); });
+    user_->client.AsyncListMembers(CallOptions().Node(node_.id).Cancellation(cancellation_),
+                                   [self = shared_from_this()](const Result<MemberList>& list) {
+                                     list ? self->OnMembers(*list) : self->Finish({});
+                                   });
+  }
+
+ private:
+  void OnMembers(const MemberList& list) {
+    bool alone = true;
+    for (const MemberInfo& member : list.members) {
+      if (member.id == node_.id) continue;
+      alone = false;
+      if (member.connected) Ask(member.id);
+    }
+    if (awaited_ == 0) Finish({.alone = alone});
+  }
+
+  void Ask(std::uint64_t member) {
+    WatchOptions options;
+    options.from = Token{.index = quiet_.after};
+    options.node = member;
+    options.cancellation = cancellation_;
+    options.answer_at = quiet_.after + 1;
+    options.offset = EntryOffset();  // limits the size of the page
+    ++awaited_;
+    user_->client.AsyncNextChanges(
+        quiet_.range, options,
+        [self = shared_from_this()](const Result<ChangePage>& page) { self->OnPage(page); });
+  }
+
+  void OnPage(const Result<ChangePage>& page) {
+    if (page) {
+      const std::uint64_t unchanged =
+          page->changes.empty() ? page->next.index : page->changes.front().revision - 1;
+      if (unchanged > quiet_.after) Finish({.unchanged_through = unchanged});
+    }
+    if (--awaited_ == 0) Finish({});
+  }
+
+  void Finish(const OthersAnswer& answer) {
+    const Source::OthersCallback done = std::exchange(done_, nullptr);
+    if (!done) return;
+    timer_.cancel();
+    cancellation_.Cancel();
+    done(answer);
+  }
+
+  const Node& node_;
+  const std::shared_ptr<http_api::UserClient> user_;
+  const QuietRange quiet_;
+  Source::OthersCallback done_;
+  const Cancellation cancellation_ = Cancellation::Make();
+  boost::asio::steady_timer timer_;
+  std::size_t awaited_ = 0;
+};
+
+}  // namespace
+
+void AskOtherMembers(const Node& node, std::shared_ptr<http_api::UserClient> user, QuietRange quiet,
+                     Source::OthersCallback done) {
+  std::make_shared<MemberInquiry>(node, std::move(user), std::move(quiet), std::move(done))
+      ->Start();
+}
+
+}  // namespace quorate::etcd_api::watch
