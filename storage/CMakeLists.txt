@@ -29,7 +29,7 @@ quorate_library(quorate_commands
   state/history/history.cc state/history/history_rows.cc state/history/read_history.cc
   state/commands/leases/lease_rights.cc state/counting_state.cc
   state/readable_state.cc state/stored_record.cc state/watch/change_recorder.cc
-  state/env/overlapped_reads.cc state/skip_limit.cc state/watch/change_index.cc state/watch/history_page.cc
+  state/env/overlapped_reads.cc state/skip_limit.cc state/watch/change_index.cc state/watch/deleted_keys.cc state/watch/history_page.cc
   state/watch/change_log.cc state/watch/change_summary.cc state/watch/key_counter.cc state/watch/range_counter.cc
   state/watch/page_builder.cc state/watch/saved_changes.cc state/watch/watch_page.cc state/values/deferred_values.cc
   state/values/sweep_plan.cc state/values/value_reference.cc)

@@ -101,6 +101,26 @@ class PastReader {
     EXPECT_EQ(scanned, expected) << "scan as of " << index << " at index " << at_;
   }
 
+  void CheckBothScans(raft::Index index, storage::DeletedKeys& deleted) const {
+    Lines expected;
+    for (const auto& [key, record] : steps_[index].keys) {
+      if (InRange(range_, key)) expected.push_back(Line(key, steps_[index].keys));
+    }
+    const auto scan = [&](const storage::NextDeletedKey& next_deleted) {
+      Lines lines;
+      const auto add = [&](const storage::PastKey& past) {
+        if (past.head) lines.push_back(Line(past.key, past.head, past.value));
+        return true;
+      };
+      Must(storage::ForEachAsOf(view_, range_.first(), range_.last(), index, add,
+                                /*with_values=*/true, next_deleted));
+      return lines;
+    };
+    EXPECT_EQ(scan(nullptr), expected) << "scan as of " << index << " at index " << at_;
+    EXPECT_EQ(scan([&](std::string_view first) { return deleted.FirstFrom(first); }), expected)
+        << "scan with the change log as of " << index << " at index " << at_;
+  }
+
   void CheckVersions(const std::string& key, raft::Index after) const {
     Lines expected;
     const auto add = [&](raft::Index index, const Keys& keys) {
@@ -267,6 +287,32 @@ void CheckPast(const storage::StateMachine& state, const Timeline& timeline,
     if (InRange(range, key)) reader.CheckVersions(key, random() % 2 == 0 ? 0 : index);
   } catch (const ReadFailed&) {
     return;
+  }
+}
+
+bool CheckRecentScan(const storage::StateView& view, const storage::ChangeLog& log,
+                     const Timeline& timeline, storage::DeletionIndex& deletions,
+                     std::mt19937_64& random) {
+  const raft::Index at = view.at().index;
+  const storage::HistoryStatus& history = timeline.steps[at].history;
+  if (!history.enabled || history.floor > at) return false;
+  const raft::Index farthest = std::min(at - history.floor, raft::Index{1} << random() % 10);
+  const raft::Index index = at - random() % (farthest + 1);
+  wire::KeyRange range = PrefixRange(history.prefix);
+  const auto bound = [&] { return "k" + std::to_string(random() % 48); };
+  if (const std::string first = bound(); random() % 2 == 0 && InRange(range, first)) {
+    range.set_first(first);
+  }
+  if (const std::string last = bound(); random() % 2 == 0 && InRange(range, last)) {
+    range.set_last(last);
+  }
+  auto deleted = deletions.Find(log, {range.first(), range.last(), index, at});
+  if (!deleted) return false;
+  try {
+    PastReader(view, timeline, range).CheckBothScans(index, *deleted);
+    return true;
+  } catch (const ReadFailed&) {
+    return false;
   }
 }
 

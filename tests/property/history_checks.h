@@ -4,6 +4,7 @@
 #include <random>
 
 #include "storage/state/state_machine.h"
+#include "storage/state/watch/deleted_keys.h"
 #include "tests/property/model/state_model.h"
 #include "tests/property/timeline.h"
 
@@ -13,6 +14,11 @@ namespace quorate::property {
 // threads may apply and flush meanwhile.
 void CheckPast(const storage::StateMachine& state, const Timeline& timeline,
                std::mt19937_64& random);
+// Checks a scan that asks `log` for the deleted keys, and one that searches the past rows, for a
+// random range and a random past index. Returns whether the log knew the keys.
+bool CheckRecentScan(const storage::StateView& view, const storage::ChangeLog& log,
+                     const Timeline& timeline, storage::DeletionIndex& deletions,
+                     std::mt19937_64& random);
 // Checks the history's counters and what each user sees of the leases. `state` must have applied
 // the same entries as `model`.
 void CheckHistoryAndLeases(storage::StateMachine& state, const StateModel& model);

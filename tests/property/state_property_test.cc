@@ -1,6 +1,6 @@
 // Random commands run against two RocksDB-backed state machines with different sizes, while other
 // threads flush, sweep and read. Every answer and every state that is seen must equal the model's,
-// also after a restart, a crash, a snapshot install and a restore.
+// also after a restart, a crash, a snapshot install, a repair and a restore.
 //
 // The seed fixes the commands, not the interleaving of threads. For a longer search:
 //   QUORATE_PROPERTY_SEEDS=100..199 build/release/tests/state_property_test
@@ -196,6 +196,34 @@ class Instance {
     Reopen();
   }
 
+  // Replays the whole log into an empty database with a short change log, which then serves.
+  void Repair(const Timeline& timeline) {
+    state_.reset();
+    std::filesystem::remove_all(path_);
+    storage::DatabaseOptions options = options_;
+    options.watch_bytes = 256 << 10;
+    auto rebuilt = storage::OpenDatabase(path_, options);
+    ASSERT_TRUE(rebuilt) << rebuilt.error().message;
+    state_ = std::move(*rebuilt);
+    for (raft::Index index = 1; index <= timeline.last(); ++index) {
+      ASSERT_TRUE(state_->Apply({&timeline.steps[index].entry, 1}));
+    }
+    std::mt19937_64 random(timeline.last());
+    CheckRecentScans(*state_->View(), timeline, random);
+    ASSERT_TRUE(state_->Flush());
+    Reopen();
+  }
+
+  // Returns the number of scans for which the change log knew the deleted keys.
+  int CheckRecentScans(const storage::StateView& view, const Timeline& timeline,
+                       std::mt19937_64& random) {
+    int known = 0;
+    for (int i = 0; i < 10; ++i) {
+      known += CheckRecentScan(view, state_->changes(), timeline, deletions_, random) ? 1 : 0;
+    }
+    return known;
+  }
+
   void CatchUp(const Timeline& timeline, std::uint64_t seed) {
     const std::jthread flusher([this](const std::stop_token& stop) { FlushUntil(stop); });
     const std::jthread reader(
@@ -242,9 +270,13 @@ class Instance {
   void ReadUntil(const std::stop_token& stop, const Timeline& timeline, std::uint64_t seed) const {
     std::mt19937_64 random(seed);
     storage::RangeCounter counter(kTinyCounter);
+    storage::DeletionIndex deletions;
     for (std::size_t round = 0; !stop.stop_requested() && !testing::Test::HasFailure(); ++round) {
       if (round % 8 == 0) CheckScan(*state_, timeline, 1 + round % 5);
       if (round % 16 == 4) CheckPast(*state_, timeline, random);
+      if (round % 8 == 2) {
+        CheckRecentScan(*state_->View(), state_->changes(), timeline, deletions, random);
+      }
       if (round % 2 == 1) CheckCount(*state_, timeline, counter, random);
       CheckGet(*state_, timeline, "k" + std::to_string(round % 24));
       std::this_thread::sleep_for(std::chrono::milliseconds(1));
@@ -254,6 +286,7 @@ class Instance {
   const std::string path_;
   const storage::DatabaseOptions options_;
   std::unique_ptr<StateMachine> state_;
+  storage::DeletionIndex deletions_;  // outlives each database, as in a node
 };
 
 class Scenario {
@@ -282,9 +315,11 @@ class Scenario {
       Generate(150);
       ASSERT_NO_FATAL_FAILURE(ApplyAndCompare());
       ASSERT_NO_FATAL_FAILURE(Disturb(round));
+      CheckRecentScans();
       ASSERT_NO_FATAL_FAILURE(ApplyAndCompare());
     }
   }
+  int scans_with_log() const { return scans_with_log_; }
 
   // Runs the steps that `opening` names, switches history on, and continues with random commands.
   // Returns the floor with which the history began.
@@ -338,6 +373,8 @@ class Scenario {
     }
     if (testing::Test::HasFailure()) return;
     CheckView(*earlier, timeline_, 1000);
+    large_.CheckRecentScans(*earlier, timeline_, random_);
+    CheckRecentScans();
     for (Instance* instance : {&small_, &large_}) {
       CheckScan(instance->state(), timeline_, 1000);
       CheckSessionsAndUsers(instance->state(), model_);
@@ -348,6 +385,12 @@ class Scenario {
       CheckPast(instance->state(), timeline_, random_);
     }
     ASSERT_EQ(small_.HashAt(timeline_.last()), large_.HashAt(timeline_.last()));
+  }
+
+  void CheckRecentScans() {
+    for (Instance* instance : {&small_, &large_}) {
+      scans_with_log_ += instance->CheckRecentScans(*instance->state().View(), timeline_, random_);
+    }
   }
 
   void Append(const raft::Entry& entry) {
@@ -371,6 +414,7 @@ class Scenario {
     Instance& victim = small_one ? small_ : large_;
     Instance& other = small_one ? large_ : small_;
     if (round % 6 == 5) return RestoreBoth(victim, other);
+    if (round == 4) return victim.Repair(timeline_);  // a restore would end the complete log
     if (round % 3 == 2) return victim.Install(other.state());
     if (round % 3 == 0) {
       ASSERT_TRUE(victim.state().Flush());
@@ -396,6 +440,7 @@ class Scenario {
   storage::TemporaryDirectory root_{"property"};
   Instance small_;
   Instance large_;
+  int scans_with_log_ = 0;
 };
 
 std::pair<std::uint64_t, std::uint64_t> Seeds() {
@@ -408,9 +453,15 @@ std::pair<std::uint64_t, std::uint64_t> Seeds() {
 
 TEST(StateProperty, BothInstancesEqualTheModel) {
   const auto [first, last] = Seeds();
+  int scans_with_log = 0;
   for (std::uint64_t seed = first; seed <= last && !HasFailure(); ++seed) {
-    Scenario(seed).Run();
+    Scenario scenario(seed);
+    scenario.Run();
+    scans_with_log += scenario.scans_with_log();
     EXPECT_FALSE(HasFailure()) << "replay with QUORATE_PROPERTY_SEEDS=" << seed;
+  }
+  if (last > first) {  // a single seed may never switch history on
+    EXPECT_GT(scans_with_log, 0);
   }
 }
 
@@ -482,6 +533,41 @@ TEST(StateProperty, AnEarlySweepIsDetected) {
   ASSERT_GT(failures.size(), 0);
   const std::string message = failures.GetTestPartResult(0).message();
   EXPECT_NE(message.find("written at index 3 is missing"), std::string::npos) << message;
+}
+
+TEST(StateProperty, ADeletionThatTheChangeLogLacksIsDetected) {
+  wire::Command enable;
+  enable.mutable_change_history()->set_enable("k1");
+  wire::Command remove;
+  remove.mutable_delete_()->set_key("k1");
+  const std::vector<raft::Entry> entries = {
+      storage::ConfigurationEntry(1, ConfigurationWith(raft::kFeatureVersion)),
+      {1, 2, raft::EntryKind::kCommand, Bytes::Copy(enable.SerializeAsString())},
+      storage::PutEntry(3, "k1", "past"),
+      {1, 4, raft::EntryKind::kCommand, Bytes::Copy(remove.SerializeAsString())}};
+  StateModel model;
+  Timeline timeline;
+  for (const raft::Entry& entry : entries) {
+    const Applied answer = model.Apply(entry);
+    timeline.steps.push_back({entry, answer, model.keys(), model.history().status()});
+  }
+  const storage::TemporaryDirectory root("property_control");
+  Instance instance(root / "db", {});
+  instance.Reopen();
+  ASSERT_TRUE(instance.state().Apply(entries));
+  const storage::ChangeLog forged(0, 1 << 20);
+  storage::DeletionIndex deletions;
+  testing::TestPartResultArray failures;
+  {
+    const testing::ScopedFakeTestPartResultReporter reporter(&failures);
+    std::mt19937_64 random(1);
+    for (int i = 0; i < 50; ++i) {
+      CheckRecentScan(*instance.state().View(), forged, timeline, deletions, random);
+    }
+  }
+  ASSERT_GT(failures.size(), 0);
+  const std::string message = failures.GetTestPartResult(0).message();
+  EXPECT_NE(message.find("scan with the change log as of 3"), std::string::npos) << message;
 }
 
 TEST(StateProperty, AWrongPastValueIsDetected) {

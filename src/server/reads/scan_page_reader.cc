@@ -1,6 +1,7 @@
 #include "src/server/reads/scan_page_reader.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "base/bytes.h"
@@ -126,7 +127,8 @@ bool AddPastKey(const Cursor& from, const storage::PastKey& past, EncodedPage& p
 }
 
 storage::Status ReadPastPage(const storage::ReadableState& view, const Cursor& from,
-                             std::string_view first, EncodedPage& page) {
+                             std::string_view first, const storage::NextDeletedKey& next_deleted,
+                             EncodedPage& page) {
   const storage::SkipLimit limit(kMaxDeletedPerJob);
   std::string unvisited(first);  // a cursor may stop among the later rows of a visited key
   bool open = true;
@@ -137,7 +139,8 @@ storage::Status ReadPastPage(const storage::ReadableState& view, const Cursor& f
     return open;
   };
   QUORATE_RETURN_IF_ERROR(storage::ForEachAsOf(view, first, from.last, from.as_of, visit,
-                                               from.content == Cursor::Content::kRecords));
+                                               from.content == Cursor::Content::kRecords,
+                                               next_deleted));
   if (const auto stop = PastStopOf(limit); stop && open)
     page.paused_at = std::max(*stop, unvisited);
   return {};
@@ -154,9 +157,12 @@ storage::Status ReadCurrentItems(const storage::ReadableState& view,
 }
 
 storage::Status ReadPastItems(const storage::ReadableState& view, const Cursor& from,
-                              std::string_view first, EncodedPage& page, ReadWork& work) {
+                              std::string_view first, EncodedPage& page, ReadWork& work,
+                              storage::DeletedKeys* deleted) {
+  storage::NextDeletedKey next_deleted;
+  if (deleted != nullptr) next_deleted = std::bind_front(&storage::DeletedKeys::FirstFrom, deleted);
   return ReadAcrossGroups(from, std::string(first), page, work, [&](std::string_view start) {
-    return ReadPastPage(storage::CountingState(view, work), from, start, page);
+    return ReadPastPage(storage::CountingState(view, work), from, start, next_deleted, page);
   });
 }
 

@@ -12,6 +12,7 @@
 #include "src/server/reads/read_scheduler.h"
 #include "storage/state/history_status.h"
 #include "storage/state/readable_state.h"
+#include "storage/state/watch/deleted_keys.h"
 
 namespace quorate::server {
 
@@ -34,8 +35,10 @@ struct EncodedPage {
 storage::Status ReadCurrentItems(const storage::ReadableState& view,
                                  const storage::HistoryStatus& history, const Cursor& from,
                                  std::string_view first, EncodedPage& page, ReadWork& work);
-// The view must have the history of the range at Cursor::as_of.
+// The view must have the history of the range at Cursor::as_of. Without the keys that have been
+// deleted since then, the work grows with all keys that the range has had within the retention.
 storage::Status ReadPastItems(const storage::ReadableState& view, const Cursor& from,
-                              std::string_view first, EncodedPage& page, ReadWork& work);
+                              std::string_view first, EncodedPage& page, ReadWork& work,
+                              storage::DeletedKeys* deleted = nullptr);
 
 }  // namespace quorate::server

@@ -14,7 +14,7 @@ class KeptViews;
 class ReadExecutor;
 class RequestTracker;
 class Responder;
-class SharedCounter;
+class ScanIndexes;
 struct ServiceLimits;
 
 // For the event loop's thread. service.h describes the contract of all handlers.
@@ -33,7 +33,7 @@ class ScanHandler {
 
  private:
   const Deps deps_;
-  const std::shared_ptr<SharedCounter> counter_;
+  const std::shared_ptr<ScanIndexes> indexes_;
   // All clients share this counter, so that none can mistake another client's cursor for its own.
   std::uint64_t last_cursor_ = 0;
 };

@@ -15,6 +15,11 @@ constexpr int kPlaceOffsetBits = 24;
 // A search of one run examines about this many changes.
 constexpr std::size_t kChangesPerSearch = 16;
 
+bool IsWithin(const ChangeRange& range, const KeyChange& change) {
+  return change.index > range.after && change.index <= range.through && change.key >= range.first &&
+         (range.last.empty() || change.key < range.last);
+}
+
 }  // namespace
 
 bool ChangeIndex::Offer(const ChangeLog& log, raft::Index after, raft::Index through,
@@ -34,15 +39,40 @@ bool ChangeIndex::Offer(const ChangeLog& log, raft::Index after, raft::Index thr
       continue;
     }
     std::vector<BlockPtr> blocks{block};
-    const Run* const run = Load(log, length, blocks, builder);
-    if (run == nullptr) return false;
-    const std::vector<Place> found = Search(*run, blocks, builder);
+    const Places by_key = Load(log, length, blocks);
+    if (by_key == nullptr) return false;
+    builder.CountScanned(TakeExamined());
+    const std::vector<Place> found = Search(by_key, blocks, builder);
     const auto rest =
         std::ranges::find_if(found, [&](Place place) { return !offer(ReadAt(blocks, place)); });
     open = rest == found.end();
     builder.CountScanned(kChangesPerSearch + static_cast<std::size_t>(found.end() - rest));
   }
   return log.compacted_through() <= after;
+}
+
+std::optional<std::vector<ChangeIndex::Slice>> ChangeIndex::Find(const ChangeLog& log,
+                                                                 const ChangeRange& range,
+                                                                 std::size_t max_examined) {
+  std::vector<Slice> slices;
+  if (range.after >= range.through) return slices;
+  const raft::Index after = log.SkipUnchanged(range.first, range.last, range.after);
+  const std::size_t limit = examined_ + max_examined;
+  bool more = after < range.through;
+  for (std::uint64_t number = 0; more;) {
+    std::vector<BlockPtr> blocks{log.NextBlock(after, number)};
+    // The blocks of a compacted part are missing from this sequence.
+    if (log.compacted_through() > after || examined_ > limit) return std::nullopt;
+    if (blocks.front() == nullptr) break;
+    const std::size_t length = RunLengthAt(log, after, blocks.front()->number);
+    Places by_key = length == 0 ? Sort(blocks, &range) : Load(log, length, blocks);
+    if (by_key == nullptr) return std::nullopt;
+    number = blocks.back()->number + 1;
+    more = length > 0 && blocks.back()->last_index.load(std::memory_order_acquire) <= range.through;
+    Slice slice(std::move(blocks), std::move(by_key), range);
+    if (!slice.empty()) slices.push_back(std::move(slice));
+  }
+  return slices;
 }
 
 // Returns 0 if no run starts at this block. A block is full once it has a successor.
@@ -59,31 +89,34 @@ KeyChange ChangeIndex::ReadAt(const std::vector<BlockPtr>& blocks, Place place) 
   return blocks[place >> kPlaceOffsetBits]->Read(at);
 }
 
-ChangeIndex::Run ChangeIndex::Sort(const std::vector<BlockPtr>& blocks) {
+ChangeIndex::Places ChangeIndex::Sort(const std::vector<BlockPtr>& blocks,
+                                      const ChangeRange* range) {
   std::vector<std::pair<std::string_view, Place>> keys;
   for (std::size_t i = 0; i < blocks.size(); ++i) {
     const std::size_t end = blocks[i]->used.load(std::memory_order_acquire);
-    for (std::size_t at = 0; at < end;) {
+    for (std::size_t at = 0; at < end; ++examined_) {
       const auto place = static_cast<Place>(i << kPlaceOffsetBits | at);
-      keys.emplace_back(blocks[i]->Read(at).key, place);
+      const KeyChange change = blocks[i]->Read(at);
+      if (range != nullptr && !IsWithin(*range, change)) continue;
+      if (filter_ == nullptr || filter_(change)) keys.emplace_back(change.key, place);
     }
   }
   std::ranges::sort(keys, {}, [](const auto& key) { return key.first; });
-  Run run{{blocks.begin(), blocks.end()}, std::vector<Place>(keys.size())};
-  std::ranges::transform(keys, run.by_key.begin(), [](const auto& key) { return key.second; });
-  return run;
+  auto by_key = std::make_shared<std::vector<Place>>(keys.size());
+  std::ranges::transform(keys, by_key->begin(), [](const auto& key) { return key.second; });
+  return by_key;
 }
 
 // Returns the changes of the range in log order. The run's first change is always included, so that
 // the builder can end the page there.
-std::vector<ChangeIndex::Place> ChangeIndex::Search(const Run& run,
+std::vector<ChangeIndex::Place> ChangeIndex::Search(const Places& by_key,
                                                     const std::vector<BlockPtr>& blocks,
                                                     const PageBuilder& builder) {
   const auto key_at = [&](Place place) { return ReadAt(blocks, place).key; };
   const WatchedRange& range = builder.range();
   std::vector<Place> found{0};
-  auto place = std::ranges::lower_bound(run.by_key, range.first, {}, key_at);
-  for (; place != run.by_key.end() && range.Contains(key_at(*place)); ++place) {
+  auto place = std::ranges::lower_bound(*by_key, range.first, {}, key_at);
+  for (; place != by_key->end() && range.Contains(key_at(*place)); ++place) {
     if (*place != 0) found.push_back(*place);
   }
   std::ranges::sort(found);
@@ -92,8 +125,8 @@ std::vector<ChangeIndex::Place> ChangeIndex::Search(const Run& run,
 
 // Extends `blocks` from the run's first block to all of them. Returns null if the log has dropped
 // one meanwhile.
-const ChangeIndex::Run* ChangeIndex::Load(const ChangeLog& log, std::size_t length,
-                                          std::vector<BlockPtr>& blocks, PageBuilder& builder) {
+ChangeIndex::Places ChangeIndex::Load(const ChangeLog& log, std::size_t length,
+                                      std::vector<BlockPtr>& blocks) {
   const std::uint64_t first = blocks.front()->number;
   const auto known = runs_.find({first, length});
   // After a snapshot install, a new log uses the same numbers.
@@ -104,11 +137,27 @@ const ChangeIndex::Run* ChangeIndex::Load(const ChangeLog& log, std::size_t leng
     if (block == nullptr || block->number != first + i) return nullptr;
     blocks.push_back(std::move(block));
   }
-  if (sorted) return &known->second;
+  if (sorted) return known->second.by_key;
   std::erase_if(runs_, [](const auto& entry) { return entry.second.blocks.front().expired(); });
-  const Run& run = runs_[{first, length}] = Sort(blocks);
-  builder.CountScanned(run.by_key.size());
-  return &run;
+  Run& run = runs_[{first, length}];
+  run = {{blocks.begin(), blocks.end()}, Sort(blocks, /*range=*/nullptr)};
+  return run.by_key;
+}
+
+ChangeIndex::Slice::Slice(std::vector<BlockPtr> blocks, Places by_key, const ChangeRange& range)
+    : blocks_(std::move(blocks)), by_key_(std::move(by_key)), rest_(*by_key_) {
+  if (!range.last.empty()) rest_ = rest_.first(CountBelow(range.last));
+  SkipTo(range.first);
+}
+
+std::size_t ChangeIndex::Slice::CountBelow(std::string_view key) const {
+  const auto key_at = [this](Place place) { return ReadAt(blocks_, place).key; };
+  return static_cast<std::size_t>(std::ranges::lower_bound(rest_, key, {}, key_at) - rest_.begin());
+}
+
+void ChangeIndex::Slice::Drop(std::size_t count) {
+  rest_ = rest_.subspan(count);
+  if (!rest_.empty()) front_ = ReadAt(blocks_, rest_.front());
 }
 
 }  // namespace quorate::storage

@@ -12,6 +12,7 @@
 //   history_page.h      finds the changes in the history rows, in order or by key
 //   range_counter.h     keeps the counts of key ranges current with the log
 //   key_counter.h       counts all keys with it, in steps
+//   deleted_keys.h      finds the keys that were deleted since an index, for scans of the past
 #pragma once
 
 #include <atomic>

@@ -29,22 +29,23 @@ std::optional<int> KeysAddedBy(const KeyChange& change) {
 
 }  // namespace
 
+RangeCounter::RangeCounter() : RangeCounter(Limits()) {}
+
+RangeCounter::RangeCounter(const Limits& limits)
+    : limits_(limits),
+      turnover_([](const KeyChange& change) { return KeysAddedBy(change) != 0; }) {}
+
 Result<std::optional<RangeCounter::Part>> RangeCounter::Count(const Query& query, Work& work) {
-  const bool past = query.as_of != 0 && query.as_of != query.index;
-  if (query.index < index_ ||
-      (past && (query.index - query.as_of > limits_.changes || query.as_of <= too_old_ ||
-                query.as_of < query.changes.compacted_through()))) {
-    return std::nullopt;
-  }
+  if (query.index < index_) return std::nullopt;
+  std::optional<std::vector<ChangeIndex::Slice>> turnover = FindTurnover(query);
+  if (!turnover) return std::nullopt;
   CatchUp(query);
   Result<Part> part = CountCurrent(query, work);
   if (!part) return Forward(part);
-  if (past) {
-    const std::optional<std::string>& resume = part->resume;
-    const auto growth = GrowthOf(query, resume ? *resume : query.last);
-    if (!growth) return std::nullopt;
-    part->count -= static_cast<std::uint64_t>(*growth);
-  }
+  const std::optional<std::string>& resume = part->resume;
+  const auto growth = GrowthOf(query, resume ? *resume : query.last, *std::move(turnover));
+  if (!growth) return std::nullopt;
+  part->count -= static_cast<std::uint64_t>(*growth);
   return *std::move(part);
 }
 
@@ -125,20 +126,32 @@ Result<RangeCounter::Segment> RangeCounter::Scan(const ReadableState& state, std
   return segment;
 }
 
-std::optional<std::int64_t> RangeCounter::GrowthOf(const Query& query, std::string_view last) {
+std::optional<std::vector<ChangeIndex::Slice>> RangeCounter::FindTurnover(const Query& query) {
+  const raft::Index after = query.as_of != 0 ? query.as_of : query.index;
+  auto slices =
+      turnover_.Find(query.changes, {query.first, query.last, after, query.index}, limits_.changes);
+  steps_ += turnover_.TakeExamined();
+  if (!slices) return std::nullopt;
+  std::size_t changes = 0;
+  for (const ChangeIndex::Slice& slice : *slices) changes += slice.size();
+  if (changes > limits_.changes) return std::nullopt;
+  return slices;
+}
+
+std::optional<std::int64_t> RangeCounter::GrowthOf(const Query& query, std::string_view last,
+                                                   std::vector<ChangeIndex::Slice> turnover) {
   std::int64_t growth = 0;
-  std::size_t followed = 0;
-  bool known = true;
-  const bool complete = query.changes.ForEach(query.as_of, index_, [&](const KeyChange& change) {
-    std::optional<int> added = KeysAddedBy(change);
-    if (added != 0 && (change.key < query.first || !PrecedesBound(change.key, last))) added = 0;
-    growth += added.value_or(0);
-    known = added && ++followed <= limits_.changes;
-    return known;
-  });
-  steps_ += followed;
-  if (followed > limits_.changes) too_old_ = query.as_of;
-  return complete && known ? std::optional(growth) : std::nullopt;
+  for (ChangeIndex::Slice& slice : turnover) {
+    for (; !slice.empty() && PrecedesBound(slice.front().key, last); slice.PopFront()) {
+      ++steps_;
+      const KeyChange& change = slice.front();
+      if (change.index <= query.as_of || change.index > query.index) continue;
+      const std::optional<int> added = KeysAddedBy(change);
+      if (!added) return std::nullopt;
+      growth += *added;
+    }
+  }
+  return growth;
 }
 
 RangeCounter::Segments::iterator RangeCounter::FindContaining(std::string_view key) {

@@ -11,8 +11,10 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 #include "storage/state/readable_state.h"
+#include "storage/state/watch/change_index.h"
 #include "storage/state/watch/change_log.h"
 #include "storage/state/work.h"
 
@@ -41,8 +43,8 @@ class RangeCounter {
     std::optional<std::string> resume{};  // the keys from here on have not been counted
   };
 
-  RangeCounter() = default;
-  explicit RangeCounter(const Limits& limits) : limits_(limits) {}
+  RangeCounter();
+  explicit RangeCounter(const Limits& limits);
 
   // Counts the start of the range, or all of it. Returns nullopt if the state is older than that of
   // an earlier call, or if the change log cannot cheaply lead back to `as_of`.
@@ -63,8 +65,11 @@ class RangeCounter {
   // Scans from `first` towards `last`, until the segment is full.
   Result<Segment> Scan(const ReadableState& state, std::string_view first, std::string_view last,
                        Work& work) const;
+  // The changes that may have added or removed keys of the range after query.as_of.
+  std::optional<std::vector<ChangeIndex::Slice>> FindTurnover(const Query& query);
   // The number of keys that [query.first, last) has gained after query.as_of.
-  std::optional<std::int64_t> GrowthOf(const Query& query, std::string_view last);
+  std::optional<std::int64_t> GrowthOf(const Query& query, std::string_view last,
+                                       std::vector<ChangeIndex::Slice> turnover);
 
   Segments::iterator FindContaining(std::string_view key);
   // Where a scan from `key` must end, so that it does not cross the bound of a segment.
@@ -75,11 +80,11 @@ class RangeCounter {
   void Clear();
 
   Limits limits_;
+  ChangeIndex turnover_;
   Segments segments_;
   std::size_t bytes_ = 0;
   std::size_t steps_ = 0;
-  raft::Index index_ = 0;    // at which all counts hold
-  raft::Index too_old_ = 0;  // more changes follow this index than a call may follow
+  raft::Index index_ = 0;  // at which all counts hold
 };
 
 }  // namespace quorate::storage

@@ -43,6 +43,17 @@ TEST_F(Counter, ReadsNoRecordAgainUnderTheHistoryPrefix) {
   EXPECT_EQ(work_.bytes_read, 0U);
 }
 
+TEST_F(Counter, CountsThePastAfterMoreOtherChangesThanACallFollows) {
+  counter_ = RangeCounter({.changes = 2'000});
+  const raft::Index before = db_->applied().index;
+  std::vector<wire::Command> commands{DeleteCommand("h/1500")};
+  for (int i = 0; i < 5'000; ++i) commands.push_back(PutCommand("h/x" + std::to_string(i), ""));
+  ApplyAll(commands);
+  for (int call = 0; call < 3; ++call) Count("h/1", "h/2", before);
+  EXPECT_EQ(Count("h/1", "h/2", before), 1000U);
+  EXPECT_EQ(work_.bytes_read, 0U);
+}
+
 TEST_F(Counter, ReadsOnlyTheChangedSegmentElsewhere) {
   EXPECT_EQ(Count("p/", "p0"), 1000U);
   ApplyAll({PutCommand("p/1550a", "")});

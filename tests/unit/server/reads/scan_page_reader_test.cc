@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -21,7 +22,7 @@ class Listing : public storage::range_commands::RangeCommandTest {
     storage::Work visited;
   };
 
-  Cost List(raft::Index as_of) {
+  Cost List(raft::Index as_of, storage::DeletionIndex* deletions = nullptr) {
     Cursor from;
     from.separator = "/";
     from.max_items = from.remaining = 1'000;
@@ -33,8 +34,13 @@ class Listing : public storage::range_commands::RangeCommandTest {
     EncodedPage page;
     do {
       const std::string first = std::exchange(page.paused_at, std::nullopt).value_or("");
+      std::optional<storage::DeletedKeys> deleted;
+      if (deletions != nullptr) {
+        deleted = deletions->Find(db_->changes(), {first, "", as_of, view->at().index});
+      }
       EXPECT_TRUE(as_of == 0 ? ReadCurrentItems(counted, {}, from, first, page, work)
-                             : ReadPastItems(counted, from, first, page, work));
+                             : ReadPastItems(counted, from, first, page, work,
+                                             deleted ? &*deleted : nullptr));
       ++cost.jobs;
     } while (page.paused_at);
     cost.items = page.count;
@@ -51,6 +57,20 @@ TEST_F(Listing, VisitsOneKeyOfEachGroup) {
   const Cost past = List(db_->applied().index);
   EXPECT_EQ(past.items, 10U);
   EXPECT_EQ(past.visited.rows_read, 22U);  // each seek also finds a row of history
+}
+
+TEST_F(Listing, VisitsOnlyTheGroupsOfARecentIndex) {
+  namespace commands = storage::range_commands;
+  Must(commands::HistoryOnCommand(""));
+  for (int group = 100; group < 400; ++group) Fill(std::to_string(group) + "/", 5);
+  const raft::Index index =
+      Must(commands::Do({commands::DeleteOp(commands::Between("100", "250"))}));
+  Must(commands::Do({commands::DeleteOp(commands::Between("300", "350"))}));
+  storage::DeletionIndex deletions;
+  const Cost recent = List(index, &deletions);
+  EXPECT_EQ(recent.items, 150U);
+  EXPECT_LT(recent.visited.rows_read, 250U);
+  EXPECT_EQ(List(index).items, 150U);
 }
 
 TEST_F(Listing, SpreadsManyGroupsOverSeveralJobs) {
