@@ -16,6 +16,7 @@ Also on that API: etcd-resume (10,000 quiet watches resume after 100,000 other c
   volume (time per byte and memory with --gigabytes of such objects, and with a tenth of that),
   overwrites (bytes written, CPU and disk use of one member with 4.4 % and 44 % of --gigabytes), overwrites-small (only the former),
   etcd-cached-list (CPU per object of one member that lists 5,000 such objects from its caches),
+  etcd-lock (CPU of a contended lock, new and after 50,000 holders),
   distant (puts, locks and the row kubernetes with 2 and 65 ms between members).
 With TLS for clients and members: etcd-puts-tls, etcd-gets-tls, etcd-list-tls, etcd-cached-list-tls, kubernetes-tls.
 "published" selects the rows of the table in docs/reference/benchmarks.md, except for the large overwrites, which take long.
@@ -40,6 +41,7 @@ from perf.etcd_rows import ETCD_ROWS
 from perf.history_rows import HISTORY_ROWS
 from perf.http_row import Http
 from perf.kubernetes_row import Kubernetes
+from perf.lock_row import EtcdLock
 from perf.overwrites_row import Overwrites, SmallOverwrites
 from perf.peers import PEERS, why_unavailable
 from perf.state_rows import STATE_ROWS, Row
@@ -50,8 +52,8 @@ from perf.volume_row import MIN_GIGABYTES, Volume
 from perf.watch_row import Watch
 from perf.witness import processor_time, stolen_percent
 
-OWN_ROWS = [*STATE_ROWS, Watch, Http, *HISTORY_ROWS, *ETCD_ROWS, EtcdCount, CachedList, Kubernetes, *TLS_ROWS, Distant,
-            SmallOverwrites, Overwrites, Volume]  # each with a cluster of its own
+OWN_ROWS = [*STATE_ROWS, Watch, Http, *HISTORY_ROWS, *ETCD_ROWS, EtcdCount, EtcdLock, CachedList, Kubernetes, *TLS_ROWS,
+            Distant, SmallOverwrites, Overwrites, Volume]  # each with a cluster of its own
 LOAD_NAMES = [row.name for row in load_rows.all_rows()]
 STATE_NAMES = [row.name for row in OWN_ROWS]
 ALL_NAMES = LOAD_NAMES + range_rows.NAMES + large_rows.NAMES + STATE_NAMES
@@ -59,7 +61,7 @@ DEFAULT_ROWS = ["puts", "strong", "eventual", "one", "thousand", "idle"]
 ROW_SETS = {"all": ALL_NAMES,
             "etcd-api": [row.name for row in ETCD_ROWS if row.name != "etcd-resume"],
             "published": ["puts", "txn", "strong", "one", "count", "history-puts", "etcd-puts", "etcd-gets", "etcd-list",
-                          "etcd-watch", "etcd-count", "kubernetes", "thousand", "distant", "etcd-cached-list",
+                          "etcd-watch", "etcd-count", "etcd-lock", "kubernetes", "thousand", "distant", "etcd-cached-list",
                           *(row.name for row in TLS_ROWS), "overwrites-small"]}
 QUICK = {"runs": 1, "seconds": 2, "keys": 10_000, "records": 10_000, "cold_keys": 100_000, "minutes": 0.5,
          "history_rate": 1000, "history_retention": 2, "gigabytes": 0.1}

@@ -7,6 +7,7 @@
     history_rows.py  puts with history, reads of the past, and a soak with a retention
     etcd_rows.py   the etcd API, with the same client as etcd
     count_row.py   first and repeated counts through that API
+    lock_row.py    a contended lock of that API, new and after many holders
     cached_list_row.py  the CPU per object of a cached list
     kubernetes_row.py  a load shaped like that of Kubernetes
     tls_rows.py    those loads with TLS

@@ -7,6 +7,7 @@ from perf.cached_list_row import CACHED
 from perf.distant_row import LOCKS, PUTS, ROUND_TRIPS_MS, UPDATES, case_name
 from perf.etcd_rows import ALL_NODES, FLEET
 from perf.kubernetes_row import EQUAL_RATE, SATURATED
+from perf.lock_row import NEW_LOCK, USED_LOCK
 from perf.overwrites_row import DEFAULT_MEMORY, SMALL
 from perf.rounds import Results, ratio
 
@@ -93,6 +94,10 @@ WORKLOADS = [
     *(
         Workload(PORT, f"1,000 watchers, {case}", ("state", "etcd-watch", case), (P99, P50))
         for case in ("one prefix", "own keys")
+    ),
+    *(
+        Workload(PORT, f"Contended lock, {case}", ("state", "etcd-lock", case), (CALL_CPU,))
+        for case in (NEW_LOCK, USED_LOCK)
     ),
     Workload(PORT, "Kubernetes-style updates", ("state", "kubernetes", SATURATED), (RATE, CPU), headline=True),
     Workload(PORT, "Kubernetes-style events", ("state", "kubernetes", SATURATED), (EVENT_P99,)),

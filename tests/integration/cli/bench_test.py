@@ -15,6 +15,7 @@ from perf.count_row import EtcdCount
 from perf.etcd_rows import EtcdPort, EtcdPuts, Load, cpu_ratios, parse_round, run_load, summary
 from perf.history_rows import HistorySoak
 from perf.kubernetes_row import EQUAL_RATE, SATURATED, Kubernetes, Updates, equal_rate, parse_updates
+from perf.lock_row import NEW_LOCK, USED_LOCK, EtcdLock
 from perf.overwrites_row import Overwrites
 from perf.systems import run
 from perf.threads import ThreadTimes, thread_nanoseconds
@@ -193,6 +194,11 @@ class Counts(unittest.TestCase):
     def test_a_cache_does_not_hide_a_slow_first_call(self):
         cases = {"first call": one_round("server_cpu_us", 5, 2), "repeated": one_round("server_cpu_us", 1, 2)}
         self.assertEqual(missed_targets(EtcdCount, cases), ["first call: CPU / etcd"])
+
+    def test_a_lock_may_cost_twice_as_much_after_many_holders(self):
+        for used, missed in ((20, 0), (21, 1)):
+            cases = {NEW_LOCK: one_round("server_cpu_us", 10, 50), USED_LOCK: one_round("server_cpu_us", used, 500)}
+            self.assertEqual(len(missed_targets(EtcdLock, cases)), missed)
         native = {"count": one_round("seconds", 3, 2), "count-repeated": one_round("seconds", 1, 2)}
         self.assertEqual([verdict.missed for verdict in range_rows.verdicts(native)], [True, False])
 
