@@ -108,7 +108,7 @@ class ThreeNodes(WatchTest):
         self.assertEqual([event.kv.mod_revision for event in watch.receive().events], [written])
 
 
-class ShortRetention(WatchTest):
+class ShortRetentionTest(WatchTest):
     flags = ("--watch-bytes", "256KiB", "--segment-bytes", "64KiB", "--log-retain", "64KiB", "--log-max", "256KiB")
 
     @classmethod
@@ -116,9 +116,17 @@ class ShortRetention(WatchTest):
         super().setUpClass()
         cls.cluster.enable_history("", retention="4s")
 
+    def put_keys(self, keys):
+        client = self.grpc(self.cluster.leader())
+        for first in range(0, len(keys), 100):
+            client.call("Txn", success=[{"request_put": {"key": key}} for key in keys[first : first + 100]])
+
+    def displace_recent_changes(self):
+        """Nodes drop their changes in blocks of up to 1 MiB. Returns the revisions of the writes."""
+        return [self.put("other", b"v" * 100_000) for _ in range(16)]
+
     def pass_the_retention(self):
-        """Also displaces all earlier changes from the nodes' memory."""
-        written = [self.put("other", b"v" * 100_000) for _ in range(6)]
+        written = self.displace_recent_changes()
         client = self.grpc(self.cluster.leader())
 
         def is_compacted():
@@ -130,6 +138,20 @@ class ShortRetention(WatchTest):
 
         wait_until(is_compacted, 30, "the floor does not rise", interval=0.2)
 
+
+class MergingSummary(ShortRetentionTest):
+    def test_a_watch_survives_a_restart_during_which_the_summary_merges(self):
+        node, key = self.cluster[1], "services/855/config"
+        stream, position = self.watch(node, key=key)
+        self.put_keys([f"services/{number:03}/status" for number in range(900)])
+        self.pass_the_retention()
+        self.restart(node)
+        self.put_keys([f"requests/{number:03}" for number in range(200)])
+        self.displace_recent_changes()
+        self.check_resumes(node, self.last_position(stream, position), key)
+
+
+class ShortRetention(ShortRetentionTest):
     def install_a_snapshot(self, node):
         node.terminate()
         leader, missed = self.cluster.leader(), self.put("other")
@@ -176,9 +198,7 @@ class ShortRetention(WatchTest):
     def test_a_watch_among_busy_neighbours_is_told_its_position(self):
         node = self.cluster[1]
         stream, position = self.watch(node, key="jobs/1500x")
-        client = self.grpc(self.cluster.leader())
-        for first in range(0, 3000, 100):
-            client.call("Txn", success=[{"request_put": {"key": f"jobs/{first + n:04}"}} for n in range(100)])
+        self.put_keys([f"jobs/{number:04}" for number in range(3000)])
         self.pass_the_retention()
         self.restart(node)
         self.check_cancelled(node, position, "jobs/1500x")

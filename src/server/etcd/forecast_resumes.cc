@@ -51,10 +51,10 @@ etcd_api::ResumeForecast ForecastResumes(const storage::StateMachine& state) {
   if (!history) return {};
   const auto by_age = ForecastFloorByAge(*view, *history, state.sessions().clock_us);
   if (!by_age) return {};
-  // A restart keeps few exact changes, and later writes displace those too.
+  // A restart keeps few exact changes. Later writes displace those too, and merge the summary.
+  const storage::ChangeSummary summary = state.changes().Summarize(applied).Coarsened();
   return {.floor = std::max(*by_age, ForecastFloorBySize(history->status, applied)),
-          .is_unchanged = [summary = state.changes().Summarize(applied)](const Range& range,
-                                                                         std::uint64_t after) {
+          .is_unchanged = [summary](const Range& range, std::uint64_t after) {
             return !summary.MayHaveChanged(range.first, range.last, after);
           }};
 }
