@@ -2,6 +2,7 @@
 
 import base64
 import os
+import re
 import time
 import unittest
 
@@ -152,6 +153,10 @@ class MergingSummary(ShortRetentionTest):
 
 
 class ShortRetention(ShortRetentionTest):
+    def count_compacted(self, node):
+        counts = re.findall(r'quorate_refusals_total\{reason="COMPACTED"} (\d+)', node.http("/metrics")[1])
+        return sum(map(int, counts))
+
     def install_a_snapshot(self, node):
         node.terminate()
         leader, missed = self.cluster.leader(), self.put("other")
@@ -203,6 +208,25 @@ class ShortRetention(ShortRetentionTest):
         self.restart(node)
         self.check_cancelled(node, position, "jobs/1500x")
         self.check_resumes(node, self.last_position(stream, position), "jobs/1500x")
+
+    def test_a_frozen_member_does_not_hold_up_each_cancellation(self):
+        leader, position = self.cluster.leader(), self.put("other")
+        keys = [f"lost/{number}" for number in range(200)]
+        self.put_keys(keys)
+        self.pass_the_retention()
+        frozen = next(node for node in self.cluster if node is not leader)
+        self.check_cancelled(leader, position, keys[0])  # opens the connections to the members
+        before = self.count_compacted(frozen)
+        frozen.pause()
+        self.addCleanup(frozen.resume)
+        stream = self.grpc(leader).stream("Watch")
+        for key in keys:
+            stream.send(create_request={"key": key, "start_revision": position + 1})
+        cancelled = sum(stream.receive().canceled for _ in range(2 * len(keys)))
+        self.assertEqual(cancelled, len(keys))
+        frozen.resume()
+        self.cluster.quorate("history", "status", ids=(frozen.id,))
+        self.assertLess(self.count_compacted(frozen) - before, len(keys) // 2)
 
     def test_a_raft_snapshot_cancels_no_watch_that_another_member_knows_about(self):
         leader = self.cluster.leader()

@@ -83,7 +83,7 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
   }
 
   void AskOthers(QuietRange quiet, OthersCallback done) override {
-    AskOtherMembers(node_, user_, std::move(quiet), std::move(done));
+    AskOtherMembers(node_, user_, silent_, std::move(quiet), std::move(done));
   }
 
   Clock::time_point fresh_at() const override { return fresh_at_; }
@@ -251,6 +251,7 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
   const std::shared_ptr<http_api::UserClient> user_;
   const std::shared_ptr<const KeySpace> keys_;
   const std::chrono::milliseconds bound_;
+  const std::shared_ptr<SilentMembers> silent_ = std::make_shared<SilentMembers>();
   Clock::time_point fresh_at_{};
   Clock::time_point avoid_local_until_{};
   Clock::time_point served_at_{};  // of the last page

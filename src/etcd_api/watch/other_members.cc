@@ -2,7 +2,7 @@
 
 #include <boost/asio/steady_timer.hpp>
 #include <chrono>
-#include <cstddef>
+#include <set>
 #include <utility>
 
 namespace quorate::etcd_api::watch {
@@ -10,20 +10,25 @@ namespace {
 
 // A member that has just fallen silent delays the cancellation of a watch by this much.
 constexpr std::chrono::seconds kMaxInquiryTime{1};
+// It is then left out for this long, or each of a client's watches would wait for it in turn. A
+// frozen member still counts as connected.
+constexpr std::chrono::seconds kSilentMemberPause{5};
 
 class MemberInquiry : public std::enable_shared_from_this<MemberInquiry> {
  public:
-  MemberInquiry(const Node& node, std::shared_ptr<http_api::UserClient> user, QuietRange quiet,
+  MemberInquiry(const Node& node, std::shared_ptr<http_api::UserClient> user,
+                std::shared_ptr<SilentMembers> silent, QuietRange quiet,
                 Source::OthersCallback done)
       : node_(node),
         user_(std::move(user)),
+        silent_(std::move(silent)),
         quiet_(std::move(quiet)),
         done_(std::move(done)),
         timer_(node.loop, kMaxInquiryTime) {}
 
   void Start() {
     timer_.async_wait(
-        [self = shared_from_this()](const boost::system::error_code&) { self->Finish({}); });
+        [self = shared_from_this()](const boost::system::error_code&) { self->OnTimeout(); });
     user_->client.AsyncListMembers(CallOptions().Node(node_.id).Cancellation(cancellation_),
                                    [self = shared_from_this()](const Result<MemberList>& list) {
                                      list ? self->OnMembers(*list) : self->Finish({});
@@ -36,9 +41,14 @@ class MemberInquiry : public std::enable_shared_from_this<MemberInquiry> {
     for (const MemberInfo& member : list.members) {
       if (member.id == node_.id) continue;
       alone = false;
-      if (member.connected) Ask(member.id);
+      if (member.connected && !IsSilent(member.id)) Ask(member.id);
     }
-    if (awaited_ == 0) Finish({.alone = alone});
+    if (awaited_.empty()) Finish({.alone = alone});
+  }
+
+  bool IsSilent(std::uint64_t member) const {
+    const auto found = silent_->find(member);
+    return found != silent_->end() && Clock::now() < found->second;
   }
 
   void Ask(std::uint64_t member) {
@@ -48,19 +58,30 @@ class MemberInquiry : public std::enable_shared_from_this<MemberInquiry> {
     options.cancellation = cancellation_;
     options.answer_at = quiet_.after + 1;
     options.offset = EntryOffset();  // limits the size of the page
-    ++awaited_;
+    awaited_.insert(member);
     user_->client.AsyncNextChanges(
-        quiet_.range, options,
-        [self = shared_from_this()](const Result<ChangePage>& page) { self->OnPage(page); });
+        quiet_.range, options, [self = shared_from_this(), member](const Result<ChangePage>& page) {
+          self->OnPage(member, page);
+        });
   }
 
-  void OnPage(const Result<ChangePage>& page) {
+  void OnPage(std::uint64_t member, const Result<ChangePage>& page) {
+    if (!done_) return;
+    awaited_.erase(member);
+    silent_->erase(member);
     if (page) {
       const std::uint64_t unchanged =
           page->changes.empty() ? page->next.index : page->changes.front().revision - 1;
       if (unchanged > quiet_.after) Finish({.unchanged_through = unchanged});
     }
-    if (--awaited_ == 0) Finish({});
+    if (awaited_.empty()) Finish({});
+  }
+
+  void OnTimeout() {
+    if (!done_) return;
+    for (const std::uint64_t member : awaited_)
+      (*silent_)[member] = Clock::now() + kSilentMemberPause;
+    Finish({});
   }
 
   void Finish(const OthersAnswer& answer) {
@@ -73,18 +94,21 @@ class MemberInquiry : public std::enable_shared_from_this<MemberInquiry> {
 
   const Node& node_;
   const std::shared_ptr<http_api::UserClient> user_;
+  const std::shared_ptr<SilentMembers> silent_;
   const QuietRange quiet_;
   Source::OthersCallback done_;
   const Cancellation cancellation_ = Cancellation::Make();
   boost::asio::steady_timer timer_;
-  std::size_t awaited_ = 0;
+  std::set<std::uint64_t> awaited_;
 };
 
 }  // namespace
 
-void AskOtherMembers(const Node& node, std::shared_ptr<http_api::UserClient> user, QuietRange quiet,
+void AskOtherMembers(const Node& node, std::shared_ptr<http_api::UserClient> user,
+                     std::shared_ptr<SilentMembers> silent, QuietRange quiet,
                      Source::OthersCallback done) {
-  std::make_shared<MemberInquiry>(node, std::move(user), std::move(quiet), std::move(done))
+  std::make_shared<MemberInquiry>(node, std::move(user), std::move(silent), std::move(quiet),
+                                  std::move(done))
       ->Start();
 }
 
