@@ -6,7 +6,7 @@ namespace quorate::internal {
 namespace {
 
 // A restored cluster starts in a later block of indexes (raft::kHistoryIndexes). Two restores
-// within a minute may share one.
+// within a minute, or about an hour with --short-revisions, may share one.
 bool IsEarlierIncarnation(const Token& a, const Token& b) {
   constexpr std::uint64_t kBlock = std::uint64_t{1} << 27;
   return !SameHistory(a, b) && a.index / kBlock < b.index / kBlock;

@@ -200,8 +200,7 @@ void DeclareIdentity(Declaration& declare, Flags& flags) {
       "Keep revisions at 14 digits after --restore or --recover-alone, for etcd clients that round "
       "longer numbers, such as APISIX. Set it on every node. Revisions and fencing tokens can then "
       "go back: after an earlier restore without it, above 65,536 writes a second on average, or "
-      "if "
-      "restores follow each other within about an hour");
+      "if restores follow each other within about an hour");
   declare
       .AddParsed(
           "hold-feature-version", options.replica.raft.feature_hold, "off",
