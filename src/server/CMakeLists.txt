@@ -66,7 +66,7 @@ quorate_library(quorate_server
   peer/admission.cc peer/etcd_urls.cc peer/link_watchdog.cc peer/peer_transport.cc peer/recorded_address.cc
   peer/strangers.cc
   protocol/errors.cc protocol/member_list.cc protocol/membership_errors.cc protocol/operations.cc protocol/read_consistency.cc
-  protocol/required_feature.cc protocol/scan_page_writer.cc protocol/session_memory.cc
+  protocol/reply_body.cc protocol/required_feature.cc protocol/scan_page_writer.cc protocol/session_memory.cc
   protocol/stages.cc protocol/command_traits.cc protocol/command_validation.cc protocol/known_fields.cc
   protocol/database_growth.cc protocol/leader_validation.cc protocol/write_errors.cc
   global/attached_keys.cc global/conflict_index.cc global/footprint.cc global/notice_gate.cc

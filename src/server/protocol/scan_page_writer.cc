@@ -4,6 +4,7 @@
 #include <bit>
 #include <utility>
 
+#include "base/assert.h"
 #include "base/varint.h"
 #include "client/proto/field_tags.h"
 #include "client/proto/wire.pb.h"
@@ -38,6 +39,13 @@ void AppendOptionalNumber(std::string& out, int field, std::uint64_t number) {
 }
 
 }  // namespace
+
+void ScanPageWriter::Reserve(std::size_t bytes) {
+  QUORATE_ASSERT(body_.empty(), "the headroom precedes all items");
+  headroom_ = ReplyBody::kHeadroom;
+  body_.reserve(headroom_ + bytes);
+  body_.resize(headroom_);
+}
 
 void ScanPageWriter::Add(std::string_view key, const storage::RecordHead& head,
                          std::string_view value) {
@@ -81,7 +89,7 @@ void ScanPageWriter::SetResume(std::string_view key) {
   body_.append(key);
 }
 
-std::string ScanPageWriter::Finish(
+ReplyBody ScanPageWriter::Finish(
     std::uint64_t count, std::uint64_t cursor,
     const std::function<std::uint64_t(std::uint64_t)>& remaining_ttl) && {
   using Fields = wire::ScanPage;
@@ -91,7 +99,7 @@ std::string ScanPageWriter::Finish(
   storage::AppendVarints(body_, wire::VarintTag(Fields::kCountFieldNumber), count,
                          wire::VarintTag(Fields::kCursorFieldNumber), cursor,
                          wire::VarintTag(Fields::kMarksAttachedFieldNumber), 1U);
-  return std::move(body_);
+  return {.buffer = std::move(body_), .headroom = headroom_};
 }
 
 }  // namespace quorate::server

@@ -8,6 +8,8 @@
 #include <string_view>
 #include <vector>
 
+#include "src/server/protocol/reply_body.h"
+
 namespace quorate::storage {
 struct RecordHead;
 }
@@ -20,16 +22,17 @@ class ScanPageWriter {
   // The most bytes that an item needs besides its key and value.
   static constexpr std::size_t kItemOverhead = 72;
 
-  void Reserve(std::size_t bytes) { body_.reserve(bytes); }
+  // Call it before the first item. It also leaves room for the header of the reply.
+  void Reserve(std::size_t bytes);
   // Omits a create_index, version or lease of 0.
   void Add(std::string_view key, const storage::RecordHead& head, std::string_view value);
   void AddPrefix(std::string_view prefix);
   void SetResume(std::string_view key);
-  std::size_t bytes() const { return body_.size(); }
+  std::size_t bytes() const { return body_.empty() ? 0 : body_.size() - headroom_; }
   // Returns the encoded page. A TTL must be current when the page is sent, so `remaining_ttl`
   // converts the deadlines only now. A `cursor` of 0 marks the last page.
-  std::string Finish(std::uint64_t count, std::uint64_t cursor,
-                     const std::function<std::uint64_t(std::uint64_t)>& remaining_ttl) &&;
+  ReplyBody Finish(std::uint64_t count, std::uint64_t cursor,
+                   const std::function<std::uint64_t(std::uint64_t)>& remaining_ttl) &&;
 
  private:
   struct PendingTtl {
@@ -38,6 +41,7 @@ class ScanPageWriter {
   };
 
   std::string body_;
+  std::size_t headroom_ = 0;  // at the start of body_
   std::vector<PendingTtl> ttls_;
 };
 

@@ -8,6 +8,7 @@
 #include "src/server/metrics/metrics.h"
 #include "src/server/net/connection.h"
 #include "src/server/protocol/errors.h"
+#include "src/server/protocol/reply_body.h"
 #include "src/server/tracing/request_log.h"
 
 namespace quorate::server {
@@ -25,6 +26,19 @@ void Responder::Send(const Request& request, const wire::ReplyHeader& header,
 void Responder::Send(const Request& request, const wire::ReplyHeader& header,
                      const google::protobuf::MessageLite& body) {
   SendFrame(request, header, body);
+}
+
+void Responder::SendInPlace(const Request& request, const wire::ReplyHeader& header,
+                            ReplyBody body) {
+  Connection* connection = request.client->connection.get();
+  if (connection == nullptr || !connection->Output().empty() ||
+      !FrameInPlace(body, request.type, request.frame_id, header)) {
+    return Send(request, header, body.view());
+  }
+  const std::size_t bytes = body.buffer.size();
+  connection->Output().swap(body.buffer);
+  connection->Account();
+  deps_.log.Record(request, header.has_error() ? &header.error() : nullptr, bytes);
 }
 
 template <typename Body>

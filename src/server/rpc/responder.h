@@ -15,6 +15,7 @@ namespace quorate::server {
 
 struct Metrics;
 class Replica;
+struct ReplyBody;
 class RequestLog;
 
 // For the event loop's thread. The dependencies must outlive it.
@@ -34,6 +35,8 @@ class Responder {
   void Send(const Request& request, const wire::ReplyHeader& header, std::string_view body = {});
   void Send(const Request& request, const wire::ReplyHeader& header,
             const google::protobuf::MessageLite& body);
+  // Like Send(), but a connection without other output takes over the buffer of a large body.
+  void SendInPlace(const Request& request, const wire::ReplyHeader& header, ReplyBody body);
   void Reject(const Request& request, wire::Error error) {
     Reject(request, std::move(error), NewHeader());
   }

@@ -71,8 +71,8 @@ class SalvageLookup final : public Lookup {
     ScanPageWriter items;
     for (const auto& [key, record] : page_.items) items.Add(key, record, record.value);
     const auto ttl = [&](std::uint64_t deadline_us) { return reads.RemainingTtl(deadline_us); };
-    const std::string document =
-        FormatHeading() + '\n' + std::move(items).Finish(page_.items.size(), /*cursor=*/0, ttl);
+    std::string document = FormatHeading() + '\n';
+    document += std::move(items).Finish(page_.items.size(), /*cursor=*/0, ttl).view();
     reads.responder().Send(request, reads.responder().NewHeader(), document);
   }
 

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/net/page_codec.h"
+#include "src/server/protocol/reply_body.h"
 #include "src/server/protocol/scan_page_writer.h"
 #include "storage/state/state_machine.h"
 #include "tests/unit/server/server_test_util.h"
@@ -40,6 +41,8 @@ wire::ScanPage Example() {
 TEST(ScanPageWriter, IsReadByTheGeneratedParser) {
   const wire::ScanPage expected = Example();
   ScanPageWriter writer;
+  writer.Reserve(100);
+  EXPECT_EQ(writer.bytes(), 0U);
   for (const wire::ScanPage::Item& item : expected.items()) {
     const std::size_t before = writer.bytes();
     writer.Add(item.key(),
@@ -54,9 +57,58 @@ TEST(ScanPageWriter, IsReadByTheGeneratedParser) {
               item.key().size() + item.value().size() + ScanPageWriter::kItemOverhead);
   }
   wire::ScanPage parsed;
-  ASSERT_TRUE(parsed.ParseFromString(std::move(writer).Finish(
-      7, 300, [](std::uint64_t deadline_us) { return deadline_us - kClockUs; })));
+  const ReplyBody body = std::move(writer).Finish(
+      7, 300, [](std::uint64_t deadline_us) { return deadline_us - kClockUs; });
+  ASSERT_TRUE(parsed.ParseFromString(std::string(body.view())));
   EXPECT_EQ(parsed.SerializeAsString(), expected.SerializeAsString());
+}
+
+constexpr std::size_t kLongBody = 100'000;
+
+ReplyBody BodyOf(std::size_t bytes) {
+  return {.buffer = std::string(ReplyBody::kHeadroom + bytes, 'b'),
+          .headroom = ReplyBody::kHeadroom};
+}
+
+void ExpectFramedInPlace(const wire::ReplyHeader& header) {
+  ReplyBody body = BodyOf(kLongBody);
+  const char* const address = body.view().data();
+  ASSERT_TRUE(FrameInPlace(body, wire::FrameType::kScan, 9, header));
+  wire::Frame frame;
+  std::size_t needed = 0;
+  ASSERT_EQ(wire::ParseFrame(body.buffer, wire::kMaxClientFrameBytes, frame, needed),
+            wire::FrameStatus::kComplete);
+  EXPECT_EQ(frame.type, wire::FrameType::kScan);
+  EXPECT_EQ(frame.flags, wire::kFlagReply);
+  EXPECT_EQ(frame.request_id, 9U);
+  EXPECT_TRUE(frame.body.data() == address && frame.body == std::string(kLongBody, 'b'));
+  wire::ReplyHeader parsed;
+  ASSERT_TRUE(parsed.ParseFromString(std::string(frame.header)));
+  EXPECT_EQ(parsed.SerializeAsString(), header.SerializeAsString());
+}
+
+TEST(FrameInPlace, KeepsTheHeaderAndTheBodyWithEvenAndOddGaps) {
+  for (std::size_t size = 0; size <= 125; ++size) {
+    SCOPED_TRACE(size);
+    wire::ReplyHeader header;
+    header.set_found(size % 3 == 0);
+    header.mutable_error()->set_message(std::string(size, 'm'));
+    ExpectFramedInPlace(header);
+  }
+}
+
+TEST(FrameInPlace, LeavesShortBodiesSparseBuffersAndLongHeadersAlone) {
+  const auto is_left_alone = [](ReplyBody body, const wire::ReplyHeader& header) {
+    const std::string before = body.buffer;
+    return !FrameInPlace(body, wire::FrameType::kScan, 9, header) && body.buffer == before;
+  };
+  wire::ReplyHeader header;
+  EXPECT_TRUE(is_left_alone(BodyOf(1'000), header));
+  ReplyBody sparse = BodyOf(kLongBody);
+  sparse.buffer.reserve(2 * kLongBody);
+  EXPECT_TRUE(is_left_alone(std::move(sparse), header));
+  header.mutable_error()->set_message(std::string(ReplyBody::kHeadroom, 'm'));
+  EXPECT_TRUE(is_left_alone(BodyOf(kLongBody), header));
 }
 
 TEST(DecodeScanPage, ReadsTheGeneratedEncodingAndSkipsUnknownFields) {
