@@ -1,8 +1,8 @@
 #!/usr/bin/env python3
-"""Benchmark a temporary three-node cluster and compare each result with its threshold.
+"""Benchmark a temporary three-node cluster and print the results as one table.
 
-Load rows: puts, txn, incr, cas, strong, eventual, one, thousand, puts64, one-get, ycsb-a, ycsb-b, ycsb-c, ycsb-e, ycsb-f,
-  large-puts (100 kB).
+Load rows: puts, txn, incr, cas, strong, eventual, one, thousand, thousand-gets, puts64, one-get, ycsb-a, ycsb-b, ycsb-c,
+  ycsb-e, ycsb-f, large-puts (100 kB).
 Range rows, over --records: scan, scan-keys, count (the first call and a repeated one), http-range, import.
 Rows with millions of keys: big-scan (time, memory and concurrent gets at --records and ten times as many), cold (gets over
   --cold-keys after a restart).
@@ -22,8 +22,9 @@ With TLS for clients and members: etcd-puts-tls, etcd-gets-tls, etcd-list-tls, e
 "published" selects the rows of the table in docs/reference/benchmarks.md, except for the large overwrites, which take long.
 
 Clients and servers share the machine, so absolute figures vary. Load rows alternate between systems, and a ratio is
-the median of the per-run ratios. "us/op" is the CPU time of all servers, or of the client, per operation.
-Failed requests never count as throughput. The exit code is 1 if a threshold is missed or a row fails.
+the median of the per-run ratios. Server CPU is the total for all nodes. Failed requests never count as throughput.
+Scenarios that do not fit the table, such as soak, print their findings and targets before it. The JSON has all figures
+and the targets of all rows. The exit code is 1 if a row fails, or if a target that was printed or saved is missed.
 """
 
 import argparse
@@ -33,7 +34,7 @@ import sys
 
 from cluster import ROOT, ClusterError
 from etcd_client import GrpcError
-from perf import conditions, large_rows, load_rows, range_rows, rounds
+from perf import conditions, large_rows, load_rows, range_rows, report
 from perf.cached_list_row import CachedList
 from perf.count_row import EtcdCount
 from perf.distant_row import Distant
@@ -47,7 +48,7 @@ from perf.peers import PEERS, why_unavailable
 from perf.state_rows import STATE_ROWS, Row
 from perf.systems import Machine
 from perf.tls_rows import TLS_ROWS
-from perf.verdict import number, print_verdicts
+from perf.verdict import print_verdicts
 from perf.volume_row import MIN_GIGABYTES, Volume
 from perf.watch_row import Watch
 from perf.witness import processor_time, stolen_percent
@@ -61,8 +62,8 @@ DEFAULT_ROWS = ["puts", "strong", "eventual", "one", "thousand", "idle"]
 ROW_SETS = {"all": ALL_NAMES,
             "etcd-api": [row.name for row in ETCD_ROWS if row.name != "etcd-resume"],
             "published": ["puts", "txn", "strong", "one", "count", "history-puts", "etcd-puts", "etcd-gets", "etcd-list",
-                          "etcd-watch", "etcd-count", "etcd-lock", "kubernetes", "thousand", "distant", "etcd-cached-list",
-                          *(row.name for row in TLS_ROWS), "overwrites-small"]}
+                          "etcd-watch", "etcd-count", "etcd-lock", "kubernetes", "thousand", "thousand-gets", "distant",
+                          "etcd-cached-list", *(row.name for row in TLS_ROWS), "overwrites-small"]}
 QUICK = {"runs": 1, "seconds": 2, "keys": 10_000, "records": 10_000, "cold_keys": 100_000, "minutes": 0.5,
          "history_rate": 1000, "history_retention": 2, "gigabytes": 0.1}
 
@@ -125,7 +126,7 @@ def parse_arguments(arguments):
     parser.add_argument("--replicate-limit", type=pathlib.Path, metavar="PROGRAM",
                         help="compare with this baseline of durable writes to two of three processes without consensus, called "
                              "as PROGRAM DIR CONNECTIONS IN_FLIGHT SECONDS REQUEST_BYTES REPLY_BYTES, prints ops/s= p50us= p99us=")
-    parser.add_argument("--json", action="store_true", help="print one JSON object instead of the tables")
+    parser.add_argument("--json", action="store_true", help="print one JSON object with all figures and targets instead of the table")
     parser.add_argument("--save", type=pathlib.Path, metavar="FILE", help="also write that JSON object to this file")
     if parser.parse_args(arguments).quick:
         parser.set_defaults(**QUICK)
@@ -151,40 +152,23 @@ def progress(text):
     print(text, file=sys.stderr, flush=True)
 
 
-def print_limits(limits):
-    print(f"{'this machine':14} {'per second':>11} {'p50 us':>8} {'p99 us':>8}")
-    for name, figures in limits.items():
-        print(f"{name:14} {number(figures['per_sec']):>11} {number(figures['p50_us']):>8} {number(figures['p99_us']):>8}")
+def scenario_verdicts(verdicts):
+    """A scenario has no place in the table, so its targets are its result."""
+    return [one for one in verdicts if one.row not in report.ROWS]
+
+
+def print_report(result, states, verdicts, skipped, notices):
     print()
-
-
-def print_data_rows(options, data):
-    print(f"{options.records:,} records, {options.cold_keys:,} keys for cold, median of {options.runs} runs:")
-    for row, results in data.items():
-        for system, runs in results.items():
-            print(f"{row:14} {system:15} " + "  ".join(f"{name} {number(rounds.median(results, system, name))}" for name in runs[0]))
-    print()
-
-
-def print_report(options, limits, loads, data, states, verdicts, skipped, stolen):
-    print_limits(limits)
-    print(f"CPU steal time during the benchmark was {stolen:.0f} %"
-          + (", so the results understate this machine's performance.\n" if stolen >= 5 else ".\n"))
-    if loads:
-        print(f"{options.keys:,} keys, values of {options.value_size} bytes, median of {options.runs} runs of {options.seconds:g} s:")
-        load_rows.print_table(loads)
-        print()
-    if data:
-        print_data_rows(options, data)
     for state in states:
         for line in state.report:
             print(f"{state.name}: {line}")
-    if states:
-        print()
     if verdicts:
         print_verdicts(verdicts)
-    for peer, reason in skipped.items():
-        print(f"SKIPPED {peer}: {reason}")
+        print()
+    for line in (*notices, *(f"SKIPPED {peer}: {reason}" for peer, reason in skipped.items()),
+                 *(f"FAILED {name}: {error}" for name, error in result["failed"].items())):
+        print(line)
+    print(report.text(result))
 
 
 def measure_states(states: list[Row], with_etcd: bool) -> dict[str, str]:
@@ -230,12 +214,11 @@ def main(arguments):
     if options.json:
         print(json.dumps(result))
     else:
-        print_report(options, limits, loads, data, states, verdicts, skipped, stolen)
-        for line in (*notices, *(f"FAILED {name}: {error}" for name, error in failed.items())):
-            print(line)
+        print_report(result, states, scenario_verdicts(verdicts), skipped, notices)
     if options.save:
         options.save.write_text(json.dumps(result, indent=1) + "\n", encoding="utf-8")
-    return 1 if failed or any(one.missed for one in verdicts) else 0
+    judged = verdicts if options.json or options.save else scenario_verdicts(verdicts)
+    return 1 if failed or any(one.missed for one in judged) else 0
 
 
 if __name__ == "__main__":

@@ -24,6 +24,7 @@
     conditions.py  the machine, versions and sizes of a run
     page.py        generates the results of docs/reference/benchmarks.md and the README, with tables.py and chart.py
     published.py   the workloads and metrics of that page
+    report.py      the table with which a run ends
     verdict.py     the target of each measurement
     witness.py     detects stalls of the machine during a run, also for histories
 

@@ -1,6 +1,7 @@
 """The server CPU per object of a paged list, when one member has all objects of 2 to 20 kB in its caches."""
 
 import contextlib
+import statistics
 from typing import Any
 
 from perf import page_cache
@@ -50,6 +51,7 @@ def measure_lists(system: Any, command: list[object]) -> Figures:
     return {
         "ops_per_sec": objects / seconds,
         "operations": objects,
+        "list_seconds": statistics.median(one["seconds"] for one in lists),
         "server_cpu_us": 1e6 * (system.usage.cpu() - before) / objects,
         **threads.busiest(objects),
     }

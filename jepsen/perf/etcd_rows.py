@@ -1,7 +1,6 @@
 """Benchmarks the etcd API. Quorate and etcd get the same load from the same gRPC client, and both keep every revision."""
 
 import contextlib
-import itertools
 import time
 from argparse import Namespace
 from collections.abc import Callable, Iterator
@@ -19,6 +18,7 @@ from perf.threads import ThreadTimes
 from perf.verdict import Verdict, number, target
 
 ALL_NODES, FLEET = "all nodes", "1,000 clients"
+FLEET_CLIENTS = 1000
 
 
 def generator(system: Any, leader_only: bool = False) -> list[object]:
@@ -101,14 +101,6 @@ class EtcdRow(Row):
             self.say(f"WARNING: this etcd lacks {HTTP_URLS_FLAG}, so the results overstate Quorate's lead with TLS")
         with contextlib.ExitStack() as stack:
             self.measure_on(list(self.start_systems(stack, with_etcd)))
-        self.summarize()
-
-    def summarize(self) -> None:
-        for case, results in self.figures.items():
-            for name in results:
-                self.say(f"{case}, {name}: {summary(results, name)}")
-            if "baseline" in results:
-                self.say(f"{case}, server CPU: {cpu_ratios(results)}")
 
     def measure_on(self, systems: list[Any]) -> None:
         for system in systems:
@@ -133,22 +125,6 @@ class EtcdRow(Row):
 
     def verdicts(self) -> list[Verdict]:
         return [self.against_etcd(case, *one) for case in self.figures for one in self.targets]
-
-
-def summary(results: Results, system: str) -> str:
-    def typical(figure: str, first: object) -> str:
-        if isinstance(first, str):
-            return rounds.usual_name(results, system, figure)
-        return str(number(rounds.median(results, system, figure)))
-
-    return "  ".join(f"{figure} {typical(figure, first)}" for figure, first in results[system][0].items())
-
-
-def cpu_ratios(results: Results) -> str:
-    return "  ".join(
-        f"{over} / {under} {number(rounds.ratio(results, over, under, 'server_cpu_us'))}"
-        for over, under in itertools.combinations(results, 2)
-    )
 
 
 def run_load(system: Any, command: list[object], parse: Callable[[str, float, float], Figures]) -> Figures:
@@ -185,7 +161,7 @@ def placements(workload: str, clients: int, value_size: int, keys: int, connecti
 
 def with_fleet(cases: dict[str, Load]) -> dict[str, Load]:
     """Adds the load of etcd's own benchmarks."""
-    return cases | {FLEET: replace(cases[ALL_NODES], clients=1000, connections=100)}
+    return cases | {FLEET: replace(cases[ALL_NODES], clients=FLEET_CLIENTS, connections=100)}
 
 
 class EtcdPuts(EtcdRow):

@@ -83,7 +83,6 @@ class HistoryPuts(RoundsRow):
                 for case in cases:
                     self.note(case, self.put(case, systems[case]))
                 cases.reverse()
-        self.summarize()
 
     def preload(self, case: str, system: Any) -> None:
         if case == "inside":

@@ -5,7 +5,7 @@ from typing import Any
 
 from cluster import ClusterError
 from perf import rounds
-from perf.etcd_rows import EtcdRow, generator, parse_round, run_load
+from perf.etcd_rows import FLEET, FLEET_CLIENTS, EtcdRow, generator, parse_round, run_load
 from perf.rounds import Figures, Results
 from perf.systems import figures, run
 from perf.verdict import Verdict, target
@@ -51,12 +51,13 @@ class SaturatedKubernetes(EtcdRow):
         for system in systems:
             run(Updates(clients=4).command(system, 0))
             system.usage.pause()
-        for system in self.turns(systems):
-            self.note(SATURATED, system, self.update(system, 0))
+        for case, clients in ((SATURATED, CLIENTS), (FLEET, FLEET_CLIENTS)):
+            for system in self.turns(systems):
+                self.note(case, system, self.update(system, Updates(clients=clients)))
 
-    def update(self, system: Any, rate: int) -> Figures:
+    def update(self, system: Any, updates: Updates) -> Figures:
         seconds = max(self.options.seconds, 1 if self.options.quick else MIN_SECONDS)
-        return run_load(system, Updates(rate).command(system, seconds), parse_updates)
+        return run_load(system, updates.command(system, seconds), parse_updates)
 
 
 class Kubernetes(SaturatedKubernetes):
@@ -66,7 +67,7 @@ class Kubernetes(SaturatedKubernetes):
         super().measure_on(systems)
         rate = equal_rate(self.figures[SATURATED])
         for system in self.turns(systems):
-            self.note(EQUAL_RATE, system, self.update(system, rate) | {"offered_per_sec": rate})
+            self.note(EQUAL_RATE, system, self.update(system, Updates(rate)) | {"offered_per_sec": rate})
 
     def verdicts(self) -> list[Verdict]:
         equal = self.figures[EQUAL_RATE]

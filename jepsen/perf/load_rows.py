@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from perf import rounds
 from perf.peers import PEERS, Etcd
 from perf.systems import Machine, Quorate
-from perf.verdict import Verdict, number, target
+from perf.verdict import Verdict, target
 
 RATIO = "x"
 BOTH = ("etcd", "redis")
@@ -42,6 +42,7 @@ def all_rows():
         LoadRow("eventual", "get eventual", 64, 8, rate=(10, 20)),
         LoadRow("one", "put", 1, 1, p50=(2, 2), limit_p50=(1.8, 1.3)),
         LoadRow("thousand", "put", 1000, 100, rate=(6, 12)),
+        LoadRow("thousand-gets", "get strong", 1000, 100),
         LoadRow("puts64", "put", 64, 8),
         LoadRow("one-get", "get strong", 1, 1),
         LoadRow("ycsb-a", "ycsb-a", 64, 8),
@@ -101,10 +102,6 @@ def note(row, system, figures):
         row.results.setdefault(system, []).append(figures)
 
 
-def median(row, system, figure):
-    return rounds.median(row.results, system, figure)
-
-
 def ratio(row, over, under, figure):
     return rounds.ratio(row.results, over, under, figure)
 
@@ -136,19 +133,3 @@ def own_verdicts(row):
     judge(row.limit_rate, "throughput: Quorate / replicate_limit", ratio(row, "quorate", "limit", "ops_per_sec"))
     judge(row.limit_p50, "p50 latency: Quorate / replicate_limit", ratio(row, "quorate", "limit", "p50_us"), at_most=True)
     return found
-
-
-def print_table(rows):
-    print(f"{'row':10} {'system':8} {'clients':>7} {'conns':>5} {'ops/s':>9} {'p50 us':>8} {'p99 us':>8} {'p99.9 us':>9} "
-          f"{'errors':>6} {'server us/op':>12} {'client us/op':>12}")
-    for row in rows:
-        for system, runs in row.results.items():
-            if system == "limit":
-                figures = [median(row, system, name) for name in ("ops_per_sec", "p50_us", "p99_us")]
-                rest = ["", "", "", ""]
-            else:
-                figures = [median(row, system, name) for name in ("ops_per_sec", "p50_us", "p99_us")]
-                rest = [number(median(row, system, "p999_us")), str(sum(run["errors"] for run in runs)),
-                        number(median(row, system, "server_cpu_us")), number(median(row, system, "client_cpu_us"))]
-            print(f"{row.name:10} {system:8} {row.clients:>7} {row.connections:>5} {number(figures[0]):>9} "
-                  f"{number(figures[1]):>8} {number(figures[2]):>8} {rest[0]:>9} {rest[1]:>6} {rest[2]:>12} {rest[3]:>12}")

@@ -11,6 +11,7 @@ from typing import Any
 
 from cluster import ClusterError
 from perf import page_cache, rounds
+from perf.cached_list_row import measure_lists
 from perf.command import peak_mib
 from perf.etcd_rows import EtcdPort, EtcdRow, Load, require_peer_load
 from perf.peers import Etcd, SingleEtcd
@@ -45,10 +46,11 @@ class Member:
         self.directory = system.directory
         self.history_bytes = 0.0
 
+    def command(self, workload: str, clients: int, seconds: float) -> list[object]:
+        return Load(workload, clients, 0, self.objects, min(clients, 8)).command(self.system, seconds)
+
     def load(self, workload: str, clients: int, seconds: float) -> Figures:
-        return dict(
-            figures(run(Load(workload, clients, 0, self.objects, min(clients, 8)).command(self.system, seconds))[0])
-        )
+        return dict(figures(run(self.command(workload, clients, seconds))[0]))
 
     def overwrite(self, size: float) -> list[Figures]:
         """Writes `size` bytes in steps. It waits for each compaction, so that etcd builds no backlog of them."""
@@ -77,7 +79,9 @@ class Member:
         busiest = threads.busiest(puts)
         database, retained = (max(step[name] for step in steps) for name in ("database_bytes", "retained_bytes"))
         with page_cache.resident(self.directory):
-            gets, listed = self.load("object-get", 64, read_seconds), self.load("object-list", 1, 1)
+            gets = self.load("object-get", 64, read_seconds)
+            usage.pause()
+            lists = measure_lists(self.system, self.command("object-list", 1, 1))
         return {
             "bytes": size,
             "written_per_byte": written / put_bytes,
@@ -85,7 +89,8 @@ class Member:
             "ops_per_sec": puts / seconds,
             "disk_per_byte": database / retained,
             "gets_per_sec": gets["total"] / gets["seconds"],
-            "list_seconds": listed["seconds"],
+            "list_seconds": lists["list_seconds"],
+            "list_cpu_us": lists["server_cpu_us"],
             "peak_resident_mib": peak_mib(self.pid),
             **busiest,
         }
@@ -141,7 +146,6 @@ class Overwrites(EtcdRow):
                     stack.close()
             if case == SMALL:
                 self.figures[case][DEFAULT_MEMORY] = [self.measure_default_memory(objects)]
-        self.summarize()
 
     def measure_default_memory(self, objects: int) -> Figures:
         self.progress(f"{self.name}: {objects:,} objects, {DEFAULT_MEMORY} ...")

@@ -13,7 +13,7 @@ from typing import Any
 from perf import chart, tables
 from perf.kubernetes_row import EQUAL_RATE
 from perf.overwrites_row import SHARES, SmallOverwrites
-from perf.published import RATE, measured
+from perf.published import LATER_LIST_CPU, RATE, measured
 from perf.rounds import median
 from perf.tables import SYSTEMS, USEFUL_ETCD_CORES, cell, rounded
 from perf.volume_row import GB
@@ -49,18 +49,8 @@ def conditions(setup: Any) -> str:
     )
 
 
-def failures(saved: Any) -> str:
-    counts = {
-        f"{title} in `{workload.path[1]}`": sum(figures.get("errors", 0) for figures in results.get(system, []))
-        for workload, results in measured(saved)
-        for system, title in SYSTEMS.items()
-    }
-    failed = ", ".join(f"{count:,} for {where}" for where, count in counts.items() if count)
-    return f"Failed requests, which do not count as throughput: {failed}." if failed else "No request failed."
-
-
 def notes(saved: Any) -> str:
-    lines = [failures(saved)]
+    lines = [tables.failures(measured(saved), SYSTEMS)]
     if overwrites := saved["state"].get("overwrites"):
         small, large = (rounded(median(overwrites[case], "quorate", "bytes") / GB) for case in SHARES)
         separate = "The large ones" if SmallOverwrites.name in saved["state"] else "They"
@@ -68,6 +58,8 @@ def notes(saved: Any) -> str:
             f"The overwrites ran once, on {small} GB (small) or {large} GB (large). "
             f"{separate} are from a separate run with {programs(saved['overwrites_setup'])}."
         )
+        if any(not cell(results, "quorate", LATER_LIST_CPU) for results in overwrites.values()):
+            lines.append("A later list without a CPU time is a single measurement.")
     if equal := saved["state"].get("kubernetes", {}).get(EQUAL_RATE):
         lines.append(
             f"The equal rate was {rounded(median(equal, 'quorate', 'offered_per_sec'))} updates per second, of which "
@@ -82,7 +74,8 @@ def ceilings(saved: Any) -> list[str]:
     text = (
         "**The ceilings are estimates for eight cores per node, and may be wrong by a factor of two.** "
         "Quorate's is the rate that saturates its busiest thread (`main` is the event loop, and `etcd` the port). "
-        f"etcd's spreads its busiest node's CPU time over {fewest} to {most} cores. Disks may limit both earlier."
+        f"etcd's spreads its busiest node's CPU time over {fewest} to {most} cores. Disks may limit both earlier. "
+        "Except for lists, both have 1,000 requests in flight, because a thread that often sleeps pays more for each."
     )
     return ["### More cores", text, table] if table else []
 

@@ -1,5 +1,6 @@
 """The workloads and metrics that the benchmark page shows, and their places in a saved result."""
 
+from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -36,6 +37,7 @@ TIME = Metric("Time (ms)", "seconds", 1e3)
 LIST_TIME = Metric("Time (ms)", "p50_us", 1e-3)
 OBJECT_CPU = Metric("Server CPU (µs/object)", "server_cpu_us")
 LATER_LIST = Metric("Later list (s)", "list_seconds")
+LATER_LIST_CPU = Metric("Later list, server CPU (µs/object)", "list_cpu_us")
 PEAK_MEMORY = Metric("Peak memory, with mapped files (MiB)", "peak_resident_mib")
 OVERWRITES = (
     RATE,
@@ -44,6 +46,7 @@ OVERWRITES = (
     Metric("Database / retained data", "disk_per_byte"),
     Metric("Later gets (ops/s)", "gets_per_sec"),
     LATER_LIST,
+    LATER_LIST_CPU,
     Metric("Cold list (s)", "cold_list_seconds"),
     Metric("Cold range delete (ms)", "cold_delete_seconds", 1e3),
     PEAK_MEMORY,
@@ -59,31 +62,36 @@ class Workload:
     path: tuple[str, ...]  # The section of the saved result, the row and possibly its case.
     metrics: tuple[Metric, ...]
     headline: bool = False
-    ceiling: bool = False  # The page estimates its throughput on more cores, as it does for each headline.
+    ceiling: bool = False  # The page estimates its throughput on more cores, which needs threads that rarely sleep.
     system: str = "quorate"  # The name under which the row saves Quorate's rounds.
+    baseline: bool = True  # The row's figures of --baseline belong to this workload.
 
     def results(self, saved: Any) -> Results:
         """Empty if the workload was not measured."""
         for name in self.path:
             saved = saved.get(name, {})
-        return {**saved, "quorate": saved[self.system]} if self.system in saved else {}
+        if self.system not in saved:
+            return {}
+        others = {name: rounds for name, rounds in saved.items() if self.baseline or name != "baseline"}
+        return others | {"quorate": saved[self.system]}
 
 
 WORKLOADS = [
     Workload(NATIVE, "Puts", ("load", "puts"), (RATE, P99, CPU), headline=True),
-    Workload(NATIVE, "Puts with history", ("state", "history-puts"), (RATE, CPU), system="inside"),
+    Workload(NATIVE, "Puts with history", ("state", "history-puts"), (RATE, CPU), system="inside", baseline=False),
     Workload(NATIVE, "Puts, one client", ("load", "one"), (P50, P99)),
-    Workload(NATIVE, f"Puts, {FLEET}", ("load", "thousand"), (RATE,)),
+    Workload(NATIVE, f"Puts, {FLEET}", ("load", "thousand"), (RATE,), ceiling=True),
     Workload(NATIVE, "Transactions", ("load", "txn"), (RATE, P99)),
     Workload(NATIVE, "Linearizable gets", ("load", "strong"), (RATE, P99, CPU), headline=True),
+    Workload(NATIVE, f"Linearizable gets, {FLEET}", ("load", "thousand-gets"), (RATE,), ceiling=True),
     Workload(NATIVE, "Count, first call", ("data", "count"), (TIME,)),
     Workload(NATIVE, "Count, repeated", ("data", "count-repeated"), (TIME,)),
     Workload(PORT, "Puts", ("state", "etcd-puts", ALL_NODES), (RATE, P99, CPU), headline=True),
     Workload(PORT, "Puts, leader only", ("state", "etcd-puts", "leader only"), (RATE,)),
-    Workload(PORT, f"Puts, {FLEET}", ("state", "etcd-puts", FLEET), (RATE,)),
+    Workload(PORT, f"Puts, {FLEET}", ("state", "etcd-puts", FLEET), (RATE,), ceiling=True),
     Workload(PORT, "Linearizable gets", ("state", "etcd-gets", ALL_NODES), (RATE, P99, CPU), headline=True),
     Workload(PORT, "Linearizable gets, leader only", ("state", "etcd-gets", "leader only"), (RATE,)),
-    Workload(PORT, f"Linearizable gets, {FLEET}", ("state", "etcd-gets", FLEET), (RATE,)),
+    Workload(PORT, f"Linearizable gets, {FLEET}", ("state", "etcd-gets", FLEET), (RATE,), ceiling=True),
     Workload(PORT, "Paged list", ("state", "etcd-list", ALL_NODES), (LIST_TIME,)),
     Workload(PORT, "Paged list, leader only", ("state", "etcd-list", "leader only"), (LIST_TIME,)),
     Workload(PORT, "Cached list", ("state", "etcd-cached-list", CACHED), (OBJECT_CPU,), ceiling=True),
@@ -101,13 +109,19 @@ WORKLOADS = [
     ),
     Workload(PORT, "Kubernetes-style updates", ("state", "kubernetes", SATURATED), (RATE, CPU), headline=True),
     Workload(PORT, "Kubernetes-style events", ("state", "kubernetes", SATURATED), (EVENT_P99,)),
+    Workload(PORT, f"Kubernetes-style updates, {FLEET}", ("state", "kubernetes", FLEET), (RATE,), ceiling=True),
     Workload(PORT, "Kubernetes-style updates, equal rate", ("state", "kubernetes", EQUAL_RATE), (P99,)),
     Workload(PORT, "Kubernetes-style events, equal rate", ("state", "kubernetes", EQUAL_RATE), (EVENT_P99,)),
-    Workload(PORT, "Puts, TLS", ("state", "etcd-puts-tls", ALL_NODES), (RATE, CPU), ceiling=True),
-    Workload(PORT, "Linearizable gets, TLS", ("state", "etcd-gets-tls", ALL_NODES), (RATE, CPU), ceiling=True),
+    Workload(PORT, "Puts, TLS", ("state", "etcd-puts-tls", ALL_NODES), (RATE, CPU)),
+    Workload(PORT, f"Puts, TLS, {FLEET}", ("state", "etcd-puts-tls", FLEET), (RATE,), ceiling=True),
+    Workload(PORT, "Linearizable gets, TLS", ("state", "etcd-gets-tls", ALL_NODES), (RATE, CPU)),
+    Workload(PORT, f"Linearizable gets, TLS, {FLEET}", ("state", "etcd-gets-tls", FLEET), (RATE,), ceiling=True),
     Workload(PORT, "Paged list, TLS", ("state", "etcd-list-tls", ALL_NODES), (LIST_TIME,)),
     Workload(PORT, "Cached list, TLS", ("state", "etcd-cached-list-tls", CACHED), (OBJECT_CPU,), ceiling=True),
     Workload(PORT, "Kubernetes-style updates, TLS", ("state", "kubernetes-tls", SATURATED), (RATE, CPU), headline=True),
+    Workload(
+        PORT, f"Kubernetes-style updates, TLS, {FLEET}", ("state", "kubernetes-tls", FLEET), (RATE,), ceiling=True
+    ),
     *(
         Workload(PORT, case_name(load, round_trip), ("state", "distant", case_name(load, round_trip)), (RATE,))
         for round_trip in ROUND_TRIPS_MS
@@ -118,12 +132,15 @@ WORKLOADS = [
         PORT,
         "Overwrites, small, default memory",
         ("state", "overwrites", SMALL),
-        (LATER_LIST, PEAK_MEMORY),
+        (LATER_LIST, LATER_LIST_CPU, PEAK_MEMORY),
         system=DEFAULT_MEMORY,
     ),
     Workload(PORT, "Overwrites, large database", ("state", "overwrites", "large"), OVERWRITES),
 ]
 
 
-def measured(saved: Any) -> list[tuple[Workload, Results]]:
-    return [(workload, results) for workload in WORKLOADS if (results := workload.results(saved))]
+Measured = list[tuple[Workload, Results]]
+
+
+def measured(saved: Any, workloads: Sequence[Workload] = WORKLOADS) -> Measured:
+    return [(workload, results) for workload in workloads if (results := workload.results(saved))]

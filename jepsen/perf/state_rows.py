@@ -51,8 +51,7 @@ class Idle(Row):
     def measure(self, with_etcd):
         for system in [Quorate, *([Etcd] if with_etcd else [])]:
             with system(self.options) as running:
-                self.figures[system.name] = figures = running.usage.idle(2 if self.options.quick else 10)
-                self.say(f"{system.name}: {figures['cpu_percent']:.2f} % of a core, {figures['resident_mib']:.1f} MiB per node")
+                self.figures[system.name] = running.usage.idle(2 if self.options.quick else 10)
 
     def verdicts(self):
         mine = self.figures["quorate"]

@@ -1,8 +1,10 @@
 """Formats saved benchmark results as Markdown tables."""
 
+from collections.abc import Sequence
+from dataclasses import dataclass
 from typing import Any
 
-from perf.published import CPU, RATE, Metric, measured
+from perf.published import CPU, RATE, Measured, Metric, measured
 from perf.rounds import Figures, Results, median, usual_name
 from perf.volume_row import GB, SIZES, Sizes, growth, seconds_per_gb
 from perf.volume_steps import STEPS
@@ -31,23 +33,60 @@ def table(labels: list[str], columns: list[str], lines: list[list[str]]) -> str:
     return "\n".join([head, rule, *body])
 
 
-def advantage_cell(results: Results, metric: Metric) -> str:
-    advantage = metric.advantage(results, "etcd")
+def advantage_cell(results: Results, system: str, metric: Metric) -> str:
+    advantage = metric.advantage(results, system)
     if advantage is None:
         return ""
     return f"**{rounded(advantage)}**" if advantage < 1 else rounded(advantage)
 
 
-def comparison(saved: Any) -> str:
+@dataclass(frozen=True)
+class Column:
+    """Shows a system's figures, or Quorate's advantage over that system."""
+
+    title: str
+    system: str
+    advantage: bool = False
+
+    def cell(self, results: Results, metric: Metric, spread: bool) -> str:
+        if self.advantage:
+            return advantage_cell(results, self.system, metric)
+        return cell(results, self.system, metric, spread)
+
+
+COMPARISON_LABELS = ["API", "Workload", "Metric"]
+COMPARISON = (
+    Column("Quorate", "quorate"),
+    Column("etcd", "etcd"),
+    Column("Advantage", "etcd", advantage=True),
+    Column("Redis", "redis"),
+)
+
+
+def comparison_lines(workloads: Measured, columns: Sequence[Column]) -> list[list[str]]:
     lines = []
-    for workload, results in measured(saved):
+    for workload, results in workloads:
         for metric in workload.metrics:
             first = metric is workload.metrics[0]
             labels = [workload.api, workload.title] if first else ["", ""]
-            quorate, etcd, redis = (cell(results, system, metric, spread=first) for system in SYSTEMS)
-            if quorate:
-                lines.append([*labels, metric.title, quorate, etcd, advantage_cell(results, metric), redis])
-    return table(["API", "Workload", "Metric"], ["Quorate", "etcd", "Advantage", "Redis"], lines)
+            if cell(results, "quorate", metric):
+                lines.append([*labels, metric.title, *(column.cell(results, metric, first) for column in columns)])
+    return lines
+
+
+def comparison(saved: Any) -> str:
+    titles = [column.title for column in COMPARISON]
+    return table(COMPARISON_LABELS, titles, comparison_lines(measured(saved), COMPARISON))
+
+
+def failures(workloads: Measured, systems: dict[str, str]) -> str:
+    counts = {
+        f"{title} in `{workload.path[1]}`": sum(figures.get("errors", 0) for figures in results.get(system, []))
+        for workload, results in workloads
+        for system, title in systems.items()
+    }
+    failed = ", ".join(f"{count:,} for {where}" for where, count in counts.items() if count)
+    return f"Failed requests, which do not count as throughput: {failed}." if failed else "No request failed."
 
 
 def headlines(saved: Any) -> str:
@@ -90,7 +129,7 @@ def ceilings(saved: Any) -> str:
     lines = [
         [workload.api, workload.title, *ceiling_cells(results)]
         for workload, results in measured(saved)
-        if (workload.headline or workload.ceiling) and "busiest_node_us" in results.get("etcd", [{}])[0]
+        if workload.ceiling and "busiest_node_us" in results.get("etcd", [{}])[0]
     ]
     columns = [
         "Its CPU (µs/op)",

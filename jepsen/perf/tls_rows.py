@@ -1,19 +1,19 @@
 """The main loads of the etcd API with mutual TLS, both for clients and between the members."""
 
 from perf.cached_list_row import CachedList
-from perf.etcd_rows import ALL_NODES, EtcdGets, EtcdList, EtcdPuts, EtcdRow, Load
+from perf.etcd_rows import EtcdGets, EtcdList, EtcdPuts, EtcdRow, Load
 from perf.kubernetes_row import SaturatedKubernetes
 
 MATCH_ETCD = (("throughput", "ops_per_sec", 1, False), ("server CPU", "server_cpu_us", 1, True))
 
 
 class TlsRow(EtcdRow):
-    """Measures only the main case of the row without TLS."""
+    """Measures only the cases of the row without TLS that use all nodes."""
 
     tls = True
 
     def cases(self) -> dict[str, Load]:
-        return {ALL_NODES: super().cases()[ALL_NODES]}
+        return {case: load for case, load in super().cases().items() if not load.leader_only}
 
 
 class TlsPuts(TlsRow, EtcdPuts):

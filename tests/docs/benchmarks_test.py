@@ -10,7 +10,15 @@ from xml.etree import ElementTree
 import bench
 from perf import conditions, page, published, rounds, tables
 
-ROWS_NEWER_THAN_THE_RESULT = {"etcd-lock"}  # The next saved result must have them, and this set then becomes empty.
+# The next saved result must have all cases of these rows, and this set then becomes empty.
+ROWS_NEWER_THAN_THE_RESULT = {
+    "etcd-lock",
+    "thousand-gets",
+    "etcd-puts-tls",
+    "etcd-gets-tls",
+    "kubernetes",
+    "kubernetes-tls",
+}
 
 
 def saved(path):
@@ -73,6 +81,7 @@ class BenchmarkPage(unittest.TestCase):
             "| Later list (s) | 8 | 4 | **0.5** |",
             "default memory | Later list (s) | 2 | 4 | 2 |",
             "| Overwrites, large database |",
+            "A later list without a CPU time is a single measurement.",
             f"The large ones are from a separate run with Quorate {version},",
         ):
             self.assertIn(part, text)
@@ -90,12 +99,14 @@ class Tables(unittest.TestCase):
 
     def test_the_busiest_thread_and_node_give_the_ceilings(self):
         ours = [{"busiest_thread": name, "busiest_thread_us": us} for name, us in (("a", 90), ("b", 30), ("b", 20))]
-        result = {"load": {"puts": {"quorate": ours, "etcd": [{"busiest_node_us": 100}]}}}
-        self.assertIn("| Puts | `b` | 30 | 33,000 | 100 | 40,000–80,000 |", tables.ceilings(result))
+        results = {"quorate": ours, "etcd": [{"busiest_node_us": 100}]}
+        self.assertEqual(tables.ceilings({"load": {"puts": results}}), "", "that load lets the threads sleep")
+        result = {"load": {"thousand": results}}
+        self.assertIn("| Puts, 1,000 clients | `b` | 30 | 33,000 | 100 | 40,000–80,000 |", tables.ceilings(result))
         self.assertIn("estimates", page.ceilings(result)[1])
 
     def test_a_result_without_threads_has_no_ceilings(self):
-        self.assertEqual(page.ceilings({"load": {"puts": {"quorate": [{}], "etcd": [{}]}}}), [])
+        self.assertEqual(page.ceilings({"load": {"thousand": {"quorate": [{}], "etcd": [{}]}}}), [])
 
     def test_the_readme_shows_cpu_time_beside_throughput(self):
         puts = {"quorate": [{"ops_per_sec": 30, "server_cpu_us": 2}], "etcd": [{"ops_per_sec": 10, "server_cpu_us": 7}]}

@@ -1,5 +1,7 @@
 """The benchmark's workloads do what they claim, and failures never count as results."""
 
+import contextlib
+import io
 import json
 import os
 import unittest
@@ -9,16 +11,17 @@ from unittest import mock
 
 import bench
 from cluster import ClusterError
-from perf import conditions, kubernetes_row, peers, range_rows, rounds, volume_row
+from perf import cached_list_row, conditions, kubernetes_row, peers, range_rows, report, rounds, volume_row
 from perf.command import Command
 from perf.count_row import EtcdCount
-from perf.etcd_rows import EtcdPort, EtcdPuts, Load, cpu_ratios, parse_round, run_load, summary
+from perf.etcd_rows import EtcdPort, EtcdPuts, Load, parse_round, run_load
 from perf.history_rows import HistorySoak
 from perf.kubernetes_row import EQUAL_RATE, SATURATED, Kubernetes, Updates, equal_rate, parse_updates
 from perf.lock_row import NEW_LOCK, USED_LOCK, EtcdLock
 from perf.overwrites_row import Overwrites
 from perf.systems import run
 from perf.threads import ThreadTimes, thread_nanoseconds
+from perf.verdict import target
 from perf.volume_steps import STEPS
 from support import Cluster
 
@@ -159,12 +162,6 @@ class Threads(unittest.TestCase):
     def test_the_first_thread_of_a_process_is_called_main(self):
         self.assertIn((os.getpid(), os.getpid(), "main"), thread_nanoseconds([os.getpid()]))
 
-    def test_the_report_names_the_thread_and_compares_the_builds(self):
-        costs = {"quorate": 1, "baseline": 2, "etcd": 4}
-        results = {name: [{"server_cpu_us": cost, "busiest_thread": "read"}] for name, cost in costs.items()}
-        self.assertEqual(summary(results, "baseline"), "server_cpu_us 2  busiest_thread read")
-        self.assertEqual(cpu_ratios(results), "quorate / baseline 0.5  quorate / etcd 0.25  baseline / etcd 0.5")
-
 
 def missed_targets(row_type, figures):
     row = row_type(None, print)
@@ -188,6 +185,67 @@ class Run(unittest.TestCase):
         first.measure.side_effect = ClusterError("no leader")
         self.assertEqual(bench.measure_states([first, second], True), {first.name: "no leader"})
         second.measure.assert_called_once()
+
+
+class Report(unittest.TestCase):
+    SETUP = {"runs": 1, "cores": 2, "seconds": 2, "keys": 10, "value_size": 256}
+
+    def lines(self, **sections):
+        result = {"setup": self.SETUP, "stolen_percent": 0, "state": {}} | sections
+        return [" ".join(line.split()) for line in report.text(result).splitlines()]
+
+    def test_the_table_has_only_the_measured_systems(self):
+        lines = self.lines(load={"eventual": one_round("ops_per_sec", 30, 10)})
+        self.assertEqual(lines[-3], "| API | Workload | Metric | Quorate | etcd | Advantage |")
+        self.assertEqual(lines[-1], "| Native | Eventual gets | Throughput (ops/s) | 30 | 10 | 3 |")
+
+    def test_a_baseline_is_compared_with_the_same_load(self):
+        rates = {"inside": 1, "outside": 4, "baseline": 2}
+        lines = self.lines(state={"history-puts": {case: [{"ops_per_sec": rate}] for case, rate in rates.items()}})
+        self.assertEqual(lines[-2], "| Native | Puts with history | Throughput (ops/s) | 1 | | |")
+        self.assertEqual(lines[-1], "| Native | Puts outside the history | Throughput (ops/s) | 4 | 2 | 2 |")
+
+    def test_failed_requests_are_reported(self):
+        lines = self.lines(load={"cas": {"quorate": [{"ops_per_sec": 5, "errors": 7}]}})
+        self.assertIn("Failed requests, which do not count as throughput: 7 for Quorate in `cas`.", lines)
+
+    def test_only_scenarios_are_missing_from_the_table(self):
+        self.assertEqual(
+            set(bench.ALL_NAMES) - report.ROWS,
+            set("restart catchup soak scale watch http as-of history-soak etcd-resume volume".split()),
+        )
+
+    def run_idle(self, missed_row, *flags):
+        def measure(row, with_etcd):
+            row.figures = {"quorate": {"cpu_percent": 3, "resident_mib": 50}}
+
+        with (
+            mock.patch("perf.state_rows.Idle.measure", measure),
+            mock.patch("perf.state_rows.Idle.verdicts", return_value=[target(missed_row, "speed", 1, 2)]),
+            mock.patch.object(bench.Machine, "limits", return_value={}),
+            contextlib.redirect_stdout(io.StringIO()) as out,
+        ):
+            return bench.main(["--rows", "idle", *flags]), out.getvalue()
+
+    def test_the_targets_of_the_table_count_only_in_the_json(self):
+        code, text = self.run_idle("idle")
+        self.assertEqual((code, "MISSED" in text), (0, False))
+        self.assertRegex(text, r"Memory per node \(MiB\) +\| +50 \|\n$")
+        code, text = self.run_idle("idle", "--json")
+        self.assertEqual((code, json.loads(text)["verdicts"][0]["verdict"]), (1, "MISSED"))
+
+    def test_a_scenario_shows_its_missed_target(self):
+        code, text = self.run_idle("soak")
+        self.assertEqual((code, "MISSED" in text), (1, True))
+
+
+class Lists(unittest.TestCase):
+    def test_one_slow_list_of_five_does_not_count(self):
+        system = mock.Mock(**{"usage.pids": [], "usage.cpu.side_effect": [1, 2]})
+        outputs = [(f"total=100 seconds={seconds}", 0) for seconds in (90, 2, 3, 1, 4)]
+        with mock.patch.object(cached_list_row, "run", side_effect=outputs):
+            measured = cached_list_row.measure_lists(system, [])
+        self.assertEqual((measured["list_seconds"], measured["server_cpu_us"]), (3, 2000))
 
 
 class Counts(unittest.TestCase):
