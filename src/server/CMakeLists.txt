@@ -72,7 +72,8 @@ quorate_library(quorate_server
   global/attached_keys.cc global/conflict_index.cc global/footprint.cc global/notice_gate.cc
   reads/kept_views.cc reads/past_reads.cc reads/read_executor.cc reads/read_scheduler.cc reads/record_lookup.cc
   reads/scan_page_reader.cc rpc/reply_memory.cc rpc/request_memory.cc rpc/request_tracker.cc rpc/responder.cc
-  scheduler/heavy_senders.cc scheduler/write_demand.cc scheduler/write_pacer.cc scheduler/write_scheduler.cc
+  scheduler/heavy_senders.cc scheduler/range_timer.cc scheduler/write_demand.cc scheduler/write_pacer.cc
+  scheduler/write_scheduler.cc
   writes/held_renewals.cc writes/result_gate.cc writes/shared_senders.cc writes/write_proposer.cc
   service/history_handler.cc service/lease_handler.cc
   service/access_handler.cc service/get_handler.cc service/hello_handler.cc service/leader_transfer_handler.cc

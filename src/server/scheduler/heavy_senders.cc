@@ -1,7 +1,6 @@
 #include "src/server/scheduler/heavy_senders.h"
 
 #include <algorithm>
-#include <chrono>
 
 #include "storage/state/allowance/allowance.h"
 
@@ -12,7 +11,7 @@ void AverageCost::Add(const WriteUsage& used) {
   // cost of four rewritten megabytes, so that it falls quickly when the writes become cheap.
   constexpr std::uint64_t kMaxWrites = 128;
   constexpr std::uint64_t kMaxCost = 128'000;
-  writes_ = std::min({writes_ + 1, kMaxWrites, 1 + kMaxCost / (value() + 1)});
+  writes_ = std::min({writes_ + 1, kMaxWrites, 1 + kMaxCost / (spent_ + penalty_ + 1)});
   spent_ = ((writes_ - 1) * spent_ + used.spent) / writes_;
   penalty_ = ((writes_ - 1) * penalty_ + storage::kRewritePenalty * used.rewritten) / writes_;
 }
@@ -23,12 +22,13 @@ void HeavySenders::Charge(const WriteSender& sender, const AverageCost& average,
   Account& account = accounts_[sender.Account()];
   account.share.Charge(used.elapsed + raft::Duration(storage::kRewritePenalty * used.rewritten),
                        now);
-  if (account.share.IsUsedUp(now)) heavy_[sender] = account.latest = {average, now + kRemembered};
+  if (!account.share.IsUsedUp(now)) return;
+  heavy_[sender] = account.latest = {average, now + OverrunShare::kRemembered};
 }
 
 void HeavySenders::OnDeferred(const WriteSender& sender) {
   const auto account = accounts_.find(sender.Account());
-  if (account == accounts_.end() || account->second.latest.until < next_sweep_) return;
+  if (account == accounts_.end() || account->second.latest.until <= swept_at_) return;
   heavy_.try_emplace(sender, account->second.latest);
 }
 
@@ -38,11 +38,11 @@ AverageCost* HeavySenders::Find(const WriteSender& sender) {
 }
 
 void HeavySenders::Sweep(raft::Time now) {
-  if (now < next_sweep_) return;
-  next_sweep_ = now + std::chrono::seconds(1);
+  swept_at_ = now;
   std::erase_if(heavy_, [now](const auto& one) { return one.second.until <= now; });
-  std::erase_if(accounts_,
-                [now](const auto& one) { return !one.second.share.IsUsedUp(now - kRemembered); });
+  std::erase_if(accounts_, [now](const auto& one) {
+    return !one.second.share.IsUsedUp(now - OverrunShare::kRemembered);
+  });
 }
 
 }  // namespace quorate::server

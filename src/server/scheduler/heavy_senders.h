@@ -2,6 +2,8 @@
 // lane would otherwise pace them.
 #pragma once
 
+#include <algorithm>
+#include <chrono>
 #include <cstdint>
 #include <map>
 
@@ -16,8 +18,8 @@ namespace quorate::server {
 class AverageCost {
  public:
   void Add(const WriteUsage& used);
-  std::uint64_t value() const { return spent_ + penalty_; }
-  bool IsMostlyRewriting() const { return penalty_ > spent_; }
+  // Twice the average, because costs vary. The penalty for rewriting counts towards that margin.
+  std::uint64_t WithMargin() const { return spent_ + std::max(spent_, penalty_); }
 
  private:
   std::uint64_t writes_ = 0;
@@ -28,10 +30,6 @@ class AverageCost {
 // The senders of a user share one OverrunShare. Those whose writes exceed it are heavy.
 class HeavySenders {
  public:
-  // A sender stays heavy for this long, so that neither a rest nor the gap between two of its
-  // batches ends that state.
-  static constexpr raft::Duration kRemembered = 2 * OverrunShare::kMaxRest;
-
   // Records an expensive write that a balance has paid for.
   void Charge(const WriteSender& sender, const AverageCost& average, const WriteUsage& used,
               raft::Time now);
@@ -42,18 +40,21 @@ class HeavySenders {
   void Sweep(raft::Time now);
 
  private:
+  // A burst with 150 ms of work makes no sender heavy.
+  static constexpr raft::Duration kCredit = std::chrono::milliseconds(450);
+
   struct Heavy {
     AverageCost average;
     raft::Time until = raft::Time::min();
   };
   struct Account {
-    OverrunShare share;
+    OverrunShare share{kCredit};
     Heavy latest;
   };
 
   std::map<WriteSender, Account> accounts_;
   std::map<WriteSender, Heavy> heavy_;
-  raft::Time next_sweep_{0};
+  raft::Time swept_at_{0};
 };
 
 }  // namespace quorate::server

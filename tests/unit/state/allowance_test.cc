@@ -54,6 +54,13 @@ TEST_F(AllowanceTest, PricesOfTransactionsAndRanges) {
   EXPECT_EQ(Needed(Do({ReadOp(Under("h/"), before)})), 48U);
 }
 
+TEST_F(AllowanceTest, ACheapWriteDoesNotWaitForAllTheCountsAfterIt) {
+  Fill("k/", 800);
+  std::vector<wire::Command> commands(20, If({CountIs(Under("k/"), 800)}, {}));
+  commands.front() = PutCommand("cheap", "v");
+  EXPECT_EQ(ApplyAll(commands).size(), 4U);
+}
+
 TEST_F(AllowanceTest, PricesOfLeases) {
   EXPECT_EQ(Needed(GrantCommand(7)), 4U);
   EXPECT_EQ(Needed(Do({PutOp("k", "v", 7)})), 28U);

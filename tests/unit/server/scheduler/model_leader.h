@@ -35,6 +35,9 @@ struct ModelLeader {
   void StartQueued() {
     while (const auto start = scheduler.Next()) log.push_back(*start);
   }
+  raft::Duration TimeOf(std::uint64_t price) const {
+    return raft::Duration(price * nanos_per_unit / 1'000);
+  }
   // Returns false if the entry is deferred.
   bool Apply(const WriteScheduler::Start& entry) {
     ++entries;
@@ -50,11 +53,12 @@ struct ModelLeader {
     if (const bool follows = broken.contains(entry.chain); follows || spent > available) {
       broken.insert(entry.chain);
       const std::uint64_t read = has_range ? available : price;
-      EXPECT_TRUE(scheduler.Defer(entry.ticket, !follows, {read, read}));
+      EXPECT_TRUE(scheduler.Defer(entry.ticket, !follows,
+                                  {read, read, 0, 0, follows ? raft::Duration(0) : TimeOf(read)}));
       return false;
     }
     balance = std::min<std::uint64_t>(available - spent, entry.budget);
-    scheduler.Finish(entry.ticket, {price, price, entry.budget == 0 ? 0 : spent});
+    scheduler.Finish(entry.ticket, {price, price, entry.budget == 0 ? 0 : spent, 0, TimeOf(price)});
     return true;
   }
   // Applies the first entries of the log, and returns the executed writes.
@@ -81,6 +85,7 @@ struct ModelLeader {
   std::vector<WriteScheduler::Start> log;
   std::set<std::uint32_t> broken;
   std::map<std::uint32_t, std::uint64_t> balances;
+  std::uint64_t nanos_per_unit = 0;
   std::size_t entries = 0;  // applied so far
 };
 

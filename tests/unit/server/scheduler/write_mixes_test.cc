@@ -88,7 +88,7 @@ TEST(WriteMixes, OnlyASenderWhoseCarriedWorkKeepsTheApplierBusyIsPaced) {
   const WriteSender heavy{.connection = 1, .user = "guest"};
   const WriteSender light{.connection = 2, .user = "shop"};
   ModelLeader leader;
-  leader.scheduler.SetOpenLanes({.large = false});
+  leader.scheduler.SetOpenLanes({.overrun = false});
   for (const WriteSender& sender : {heavy, light}) {
     leader.Add(sender, 100, kCheap);
     leader.scheduler.Finish(leader.log.back().ticket,
@@ -104,7 +104,7 @@ TEST(WriteMixes, OnlyASenderWhoseCarriedWorkKeepsTheApplierBusyIsPaced) {
   EXPECT_TRUE(starts({.connection = 3, .user = "guest"}));
   EXPECT_TRUE(starts(heavy, {.fixed = 8, .allowance = 160, .renews = true}));
   EXPECT_FALSE(starts(heavy)) << "although it was idle in between";
-  leader.scheduler.Sweep(1h + HeavySenders::kRemembered);
+  leader.scheduler.Sweep(1h + OverrunShare::kRemembered);
   leader.scheduler.FinishAll();
   EXPECT_TRUE(starts(heavy));
 }
@@ -120,7 +120,7 @@ TEST(WriteMixes, ADeferredSenderOfAUserWhoRewritesMuchRestartsWithANarrowWindow)
   leader.Add({.connection = 2, .user = "guest"}, 1, kCheap, 6 * kMegabyte);
   leader.Add({.connection = 2, .user = "guest"}, 100, kCheap);
   EXPECT_TRUE(leader.Commit().empty());
-  EXPECT_LT(leader.log.size(), 20U);
+  EXPECT_LT(leader.log.size(), 25U);
   EXPECT_EQ(leader.scheduler.ExpenseOf(leader.log.back().ticket),
             WriteScheduler::Expense::kOverrun);
 }

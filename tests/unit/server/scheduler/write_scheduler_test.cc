@@ -41,8 +41,7 @@ TEST(WriteScheduler, CheapWritesBehindABulkWriteStayCheap) {
   Leader leader;
   leader.Add({1}, 1, kRange, 600'000);
   leader.Add({1}, 5, kCheap);
-  leader.Commit();
-  leader.Commit();
+  for (int deferrals = 0; deferrals < 3; ++deferrals) leader.Commit();
   ASSERT_EQ(leader.scheduler.ExpenseOf(0), Expense::kBulk);
   leader.scheduler.SetOpenLanes({.large = false, .overrun = false, .bulk = false});
   EXPECT_EQ(leader.Commit(), Tickets{0});
@@ -199,16 +198,17 @@ TEST(WriteScheduler, OnlyUndeclaredWorkIsAnOverrun) {
 }
 
 // Returns the share of the applier's time that an endless series of such writes gets.
-double ShareOfApplier(Expense expense, raft::Duration each) {
+double ShareOfApplier(Expense expense, raft::Duration each, raft::Duration expected = {}) {
   WritePacer pacer;
   raft::Duration busy{0};
   for (raft::Time now{0}; now < 100s;) {
     const WriteScheduler::OpenLanes open = pacer.Open(/*flushing=*/false, now);
     const bool runs = expense == Expense::kBulk ? open.bulk : open.overrun;
+    if (runs) pacer.OnStarted(expected, now);
     now += runs ? each : 100us;
     if (!runs) continue;
     busy += each;
-    pacer.OnApplied(expense, each, now);
+    pacer.OnApplied(expense, each - expected, now);
   }
   return busy / std::chrono::duration<double>(100s);
 }
@@ -216,9 +216,24 @@ double ShareOfApplier(Expense expense, raft::Duration each) {
 TEST(WritePacer, ExpensiveWritesLeaveMostOfTheTimeToOthers) {
   for (const raft::Duration each : {1ms, 30ms, 400ms}) {
     EXPECT_NEAR(ShareOfApplier(Expense::kOrdinary, each), 1, 0.01);
-    EXPECT_NEAR(ShareOfApplier(Expense::kOverrun, each), 0.2, 0.01);
+    EXPECT_NEAR(ShareOfApplier(Expense::kOverrun, each), 1.0 / 3, 0.01);
+    for (const raft::Duration expected : {each / 2, each, 3 * each / 2}) {
+      EXPECT_NEAR(ShareOfApplier(Expense::kOverrun, each, expected), 1.0 / 3, 0.01);
+    }
     EXPECT_NEAR(ShareOfApplier(Expense::kBulk, each), 1.0 / 3, 0.01);
   }
+}
+
+TEST(WritePacer, AnOverrunPaysInAdvanceAndSettlesTheDifference) {
+  WritePacer pacer;
+  pacer.OnStarted(100ms, 10s);
+  EXPECT_FALSE(pacer.Open(/*flushing=*/false, 10s + 250ms).overrun);
+  WritePacer slower = pacer;
+  slower.OnApplied(Expense::kOverrun, 100ms, 10s + 200ms);
+  EXPECT_FALSE(slower.Open(/*flushing=*/false, 10s + 550ms).overrun);
+  EXPECT_TRUE(slower.Open(/*flushing=*/false, 10s + 600ms).overrun);
+  pacer.OnApplied(Expense::kOverrun, -99ms, 10s + 1ms);
+  EXPECT_TRUE(pacer.Open(/*flushing=*/false, 10s + 1ms).overrun);
 }
 
 TEST(WritePacer, OnlyABacklogOfLargeWritesNarrowsTheirWindow) {
@@ -264,7 +279,7 @@ TEST(WritePacer, OverrunsDoNotFollowABulkWriteAtOnceAndPrecedeTheNextOne) {
 TEST(WritePacer, AShortBurstNeedsNoRestAndEveryWaitEnds) {
   WritePacer pacer;
   raft::Time now = 10s;
-  for (int i = 0; i < 300; ++i) pacer.OnApplied(Expense::kOverrun, 400us, now);
+  for (int i = 0; i < 15; ++i) pacer.OnApplied(Expense::kOverrun, 400us, now);
   EXPECT_TRUE(pacer.Open(/*flushing=*/false, now).overrun);
   for (const Expense expense : {Expense::kOverrun, Expense::kBulk})
     pacer.OnApplied(expense, 1h, now);

@@ -1,0 +1,40 @@
+// Predicts how long a write with a range takes. Its price does not show that, because a key on disk
+// may take forty times as long to visit as one in memory.
+#pragma once
+
+#include <cstdint>
+#include <map>
+
+#include "raft/types.h"
+#include "src/server/scheduler/write_demand.h"
+#include "src/server/scheduler/write_sender.h"
+
+namespace quorate::server {
+
+// Each new measurement weighs as much as all earlier ones together. A time of zero is valid, so a
+// simulation that charges nothing for applying paces no range.
+class RangeTimer {
+ public:
+  // Call it only for long ranges, because the fixed costs of short ones would distort the average.
+  void Measure(const WriteUsage& used);
+  // Records the price of a range that the sender has completed.
+  void Remember(const WriteSender& sender, std::uint64_t price, raft::Time now);
+  void Sweep(raft::Time now);
+
+  raft::Duration TimeFor(std::uint64_t price) const;
+  // The average price of the sender's recent ranges. Returns 0 unless they were slow.
+  std::uint64_t SlowPriceOf(const WriteSender& sender) const;
+
+ private:
+  struct Slow {
+    std::uint64_t price = 0;
+    raft::Time until{0};
+  };
+
+  // Until the first measurement, a unit of price takes a microsecond.
+  double micros_ = 1;
+  double units_ = 1;
+  std::map<WriteSender, Slow> slow_;
+};
+
+}  // namespace quorate::server
