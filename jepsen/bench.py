@@ -24,7 +24,7 @@ With TLS for clients and members: etcd-puts-tls, etcd-gets-tls, etcd-list-tls, e
 Clients and servers share the machine, so absolute figures vary. Load rows alternate between systems, and a ratio is
 the median of the per-run ratios. Server CPU is the total for all nodes. Failed requests never count as throughput.
 Scenarios that do not fit the table, such as soak, print their findings and targets before it. The JSON has all figures
-and the targets of all rows. The exit code is 1 if a row fails, or if a target that was printed or saved is missed.
+and the targets of all rows. The exit code is 1 if a row fails, or if a target is missed.
 """
 
 import argparse
@@ -214,11 +214,12 @@ def main(arguments):
     if options.json:
         print(json.dumps(result))
     else:
+        if any(one.missed for one in verdicts):
+            progress("The exit code will be 1, because a target of the project was not reached. --json lists the targets.")
         print_report(result, states, scenario_verdicts(verdicts), skipped, notices)
     if options.save:
         options.save.write_text(json.dumps(result, indent=1) + "\n", encoding="utf-8")
-    judged = verdicts if options.json or options.save else scenario_verdicts(verdicts)
-    return 1 if failed or any(one.missed for one in judged) else 0
+    return 1 if failed or any(one.missed for one in verdicts) else 0
 
 
 if __name__ == "__main__":

@@ -227,9 +227,9 @@ class Report(unittest.TestCase):
         ):
             return bench.main(["--rows", "idle", *flags]), out.getvalue()
 
-    def test_the_targets_of_the_table_count_only_in_the_json(self):
+    def test_the_targets_of_the_table_appear_only_in_the_json(self):
         code, text = self.run_idle("idle")
-        self.assertEqual((code, "MISSED" in text), (0, False))
+        self.assertEqual((code, "MISSED" in text), (1, False))
         self.assertRegex(text, r"Memory per node \(MiB\) +\| +50 \|\n$")
         code, text = self.run_idle("idle", "--json")
         self.assertEqual((code, json.loads(text)["verdicts"][0]["verdict"]), (1, "MISSED"))
