@@ -101,6 +101,7 @@ CAUSES = {
     "entries": "Writes entered the log repeatedly",
     "held": "A renewed lease or lock was lost under an ordinary load",
     "served": "Calls of an ordinary load failed",
+    "paced": "Small writes waited too long beside counts",
     "ready": "The leader was unready under an ordinary load",
     "drained": "A node kept memory after its callers had gone",
     "restart": "The cluster did not recover from the final restart",

@@ -302,6 +302,7 @@ OTHERS = (
     Property(
         "Writes are logged once", "entries", "writes", "The log has at most 1.5 entries per write, apart from notices"
     ),
+    Property("Small writes beside counts", "paced", "puts", "Counting transactions delay small writes only briefly"),
 )
 
 

@@ -12,7 +12,7 @@ quorate_library(quorate_world
 add_library(quorate-simulation MODULE
   library/clocks.cc library/disk.cc library/files.cc library/harness_calls.cc library/host.cc library/locks.cc
   library/open_files.cc library/polling.cc library/power_cut.cc library/processes.cc library/sockets.cc
-  library/socket_options.cc library/syscalls.cc library/threads.cc library/turn.cc)
+  library/socket_options.cc library/syscalls.cc library/threads.cc library/turn.cc library/work.cc)
 quorate_compile_as_one(quorate-simulation)
 target_link_libraries(quorate-simulation PRIVATE quorate_world ${CMAKE_DL_LIBS})
 set_target_properties(quorate-simulation PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})

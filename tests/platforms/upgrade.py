@@ -28,6 +28,7 @@ import upgrade_comparison
 
 ROOT = Path(__file__).resolve().parents[2]
 CACHE = ROOT / "build/releases"
+BIN = Path(os.environ.get("QUORATE_BIN", ROOT / "build/release/bin"))
 RELEASES = {"21fcfb9": 7, "40d7a68": 11, "b9b3c01": 15, "76c4b28": 19, "e1e6c42": 21}  # commit: its feature version
 COMPARED_RELEASES = ("b9b3c01", "76c4b28")
 # Each script asks for its release, and fails if that is not built.
@@ -80,8 +81,8 @@ def run_mixed_release_test(script: str, commit: str) -> str:
     """Returns what is wrong, if anything."""
     build(commit)
     environment = {
-        "QUORATE_BIN": str(ROOT / "build/release/bin"),
         **os.environ,
+        "QUORATE_BIN": str(BIN),
         "QUORATE_RELEASES": str(CACHE),
         "QUORATE_DEADLINE": "10s",
         "PYTHONPATH": f"{ROOT}/jepsen:{ROOT}/tests/integration",
@@ -94,7 +95,7 @@ def compare_releases(commits: list[str], loads: int) -> dict[str, str]:
     """Returns what is wrong for each release, if anything."""
     releases = {commit: build(commit) for commit in commits if commit in COMPARED_RELEASES}
     out = ROOT / "store" / f"{datetime.now():%Y%m%dT%H%M%S}-comparison"
-    return upgrade_comparison.compare(ROOT / "jepsen/run", releases, loads, out) if releases else {}
+    return upgrade_comparison.compare(ROOT / "jepsen/run", BIN, releases, loads, out) if releases else {}
 
 
 def main() -> None:

@@ -104,12 +104,14 @@ def _run_test(command: list[str], out: Path) -> Outcome:
 
 
 def _measure(command: list[str], releases: dict[str, Path], count: int, out: Path) -> Table:
-    options: dict[str, list[str]] = {CURRENT: [], **{name: ["--old", str(path)] for name, path in releases.items()}}
+    """Even this build runs with --old, because only its nodes would otherwise take virtual time for their work."""
 
     def run_seed(seed: int) -> dict[str, Outcome]:
         return {
-            name: _run_test([*command, *more, "--seed", str(seed)], out / f"{seed}-{name.replace(' ', '-')}")
-            for name, more in options.items()
+            name: _run_test(
+                [*command, "--old", str(path), "--seed", str(seed)], out / f"{seed}-{name.replace(' ', '-')}"
+            )
+            for name, path in releases.items()
         }
 
     table = {}
@@ -120,13 +122,13 @@ def _measure(command: list[str], releases: dict[str, Path], count: int, out: Pat
     return table
 
 
-def compare(harness: Path, releases: dict[str, Path], loads: int, out: Path) -> dict[str, str]:
-    """`releases` has the directory of each quorated. Prints the results, and returns the verdict for each release."""
-    command = [str(harness), *TEST]
+def compare(harness: Path, current: Path, releases: dict[str, Path], loads: int, out: Path) -> dict[str, str]:
+    """`current` and `releases` are directories with a quorated. Prints the results, and returns each release's verdict."""
+    command, builds = [str(harness), *TEST], {CURRENT: current, **releases}
     print(f"upgrade: comparing the mean virtual time of a call. Tests that are not valid stay in {out}", flush=True)
-    table = _measure(command, releases, loads, out)
+    table = _measure(command, builds, loads, out)
     print("upgrade: above the scheduler's ceiling, where calls may fail", flush=True)
-    _measure([*command, "--above-ceiling"], releases, loads // LOADS_PER_OVERLOAD, out / "above-ceiling")
+    _measure([*command, "--above-ceiling"], builds, loads // LOADS_PER_OVERLOAD, out / "above-ceiling")
     for release in releases:
         for line in summary(table, release):
             print(f"upgrade: {line}")

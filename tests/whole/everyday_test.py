@@ -6,6 +6,7 @@ import unittest
 
 from harness import VALID
 from harness.everyday.scenario import PORTS, of_seed
+from processes import BIN
 from simulation_support import SimulationTest
 
 RULES = {"served", "held", "leader", "ready", "drained", "copies", "entries"}
@@ -39,6 +40,18 @@ class Everyday(SimulationTest):
             out, _ = self.harness(f"test -w everyday --simulate --seed {seed} --time 9", VALID)
             journal = [json.loads(line) for line in (out / "everyday.jsonl").read_text().splitlines()]
             self.assertLessEqual({operation, "clean-up"}, {entry.get("call") for entry in journal})
+
+    def test_small_writes_do_not_wait_for_many_counts(self):
+        for seed in 9, 19:
+            _, [result] = self.harness(f"test -w everyday --simulate --seed {seed} --time 9", VALID)
+            self.assertIn("paced", {row["name"] for row in result["checkers"] if row["checked"]})
+
+    def test_a_comparison_of_releases_charges_nothing(self):
+        out, [result] = self.harness(f"test -w everyday --simulate --seed 19 --time 9 --old {BIN}", VALID)
+        self.assertNotIn("paced", {row["name"] for row in result["checkers"]})
+        journal = [json.loads(line) for line in (out / "everyday.jsonl").read_text().splitlines()]
+        times = [entry["at"] - entry["invoked"] for entry in journal if entry.get("call") == "count"]
+        self.assertLess(min(times), 1e6 * of_seed(19).counts.seconds_each)
 
     def test_a_search_adds_no_faults(self):
         _, results = self.harness("search -w everyday --seeds 7..8 --time 6", VALID)

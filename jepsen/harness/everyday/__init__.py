@@ -3,6 +3,7 @@
     scenario.py     the links, callers, sizes and deadlines that a seed chooses
     hidden.py       the writes whose cost is hidden in the stored data, and the scheduler's ceiling
     recipes.py      the manual's transactions, and the sizes of their data
+    counts.py       the small writes beside counting transactions, and the virtual time that a visit takes
     crowd/          the slow readers that exhaust a node's memory for clients
     script.py       turns a scenario into the timed calls of each caller
     run.py          shapes the links, stores the stock, starts the callers' processes and samples the nodes

@@ -5,6 +5,7 @@ from collections.abc import Iterator
 from typing import Any
 
 from harness import outcome
+from harness.everyday.counts import PUT_KEY, RANGE
 from harness.everyday.scenario import ALL_OPERATIONS
 
 Json = dict[str, Any]
@@ -12,6 +13,9 @@ Violations = Iterator[tuple[Json, str]]  # an entry of the journal, and a senten
 Span = tuple[Json, Json]  # a node's samples before and after the load
 MAX_COPIES = 1.3  # of the log's payloads, which a follower may receive
 MAX_ENTRIES = 1.5  # in the log for each write, apart from notices and a crowd's deferrals
+PERCENTILE, MIN_PUTS = 90, 100  # The first counts start before any is measured, and decide the 99th percentile.
+# Counts may add the time of a few of them to that percentile, or a fixed time, because short bursts are not paced.
+MAX_COUNTS_AHEAD, MIN_EXTRA_MS = 2, 15
 
 
 def check(journal: list[Json], deadline: float) -> list[Json]:
@@ -39,6 +43,7 @@ def check(journal: list[Json], deadline: float) -> list[Json]:
             "drained", _leaks(kinds["pool"]), len(kinds["pool"]), "members freed their callers' memory"
         ),
         *([_answered_row(kinds["executed"], calls)] if kinds["executed"] else []),
+        *(_paced_row(calls, charge["count_us"] / 1000) for charge in kinds["charged"]),
         _copies_row(spans),
         _entries_row(spans, planned=notices + deferrals),
     ]
@@ -93,6 +98,29 @@ def _answered_row(writes: list[Json], calls: list[Json]) -> Json:
         if write["count"] != answers[write["key"]]
     )
     return outcome.counted_row("answered", unequal, len(writes), "writes were executed as often as they were answered")
+
+
+def _paced_row(calls: list[Json], count_ms: float) -> Json:
+    """Compares the puts beside the counts with those before them, which had the same links and disks."""
+    counts, puts = ([call for call in calls if call["key"] == key] for key in (RANGE, PUT_KEY))
+    first, last = min((call["invoked"] for call in counts), default=0), max((call["at"] for call in counts), default=0)
+    alone, beside = [put for put in puts if put["at"] < first], [put for put in puts if first <= put["invoked"] < last]
+    if min(len(alone), len(beside)) < MIN_PUTS:
+        return outcome.row("paced", "unknown", f"fewer than {MIN_PUTS} puts ran with or without counts", 0)
+    if 1000 * min(map(_seconds, counts)) < count_ms:
+        return outcome.row("paced", "unknown", f"the nodes took less than {count_ms:g} ms of virtual time for a count")
+    usual, slowed = _percentile(alone), _percentile(beside)
+    usual_ms, slowed_ms = 1000 * _seconds(usual), 1000 * _seconds(slowed)
+    limit_ms = usual_ms + max(MAX_COUNTS_AHEAD * count_ms, MIN_EXTRA_MS)
+    sentence = (
+        f"small puts took {slowed_ms:.1f} ms at p{PERCENTILE} beside counts of {count_ms:.1f} ms, "
+        f"and {usual_ms:.1f} ms without them. The limit is {limit_ms:.1f} ms"
+    )
+    return outcome.counted_row("paced", [(slowed, sentence)] if slowed_ms > limit_ms else [], len(beside), sentence)
+
+
+def _percentile(calls: list[Json]) -> Json:
+    return sorted(calls, key=_seconds)[len(calls) * PERCENTILE // 100]
 
 
 def _leader_changes(spans: list[Span]) -> Violations:

@@ -13,7 +13,7 @@ from pathlib import Path
 import simulated
 from cluster import Cluster, ClusterError, Node, wait_until
 from harness import Setting, outcome
-from harness.everyday import checker, pool, scenario as scenarios, script
+from harness.everyday import checker, counts, pool, scenario as scenarios, script
 from harness.everyday.callers import FAILURES
 from harness.everyday.checker import Json
 from harness.everyday.crowd import data
@@ -82,6 +82,8 @@ class Run:
         if self._scenario.global_share and self._feature_version >= script.GLOBAL_VERSION:
             self._add_global_prefix()
         self._await_followers()
+        if self._scenario.counts:
+            self._charge_visits(self._scenario.counts)
         return self
 
     def __exit__(self, *_: object) -> None:
@@ -164,6 +166,14 @@ class Run:
         prefix = self._scenario.root + GLOBAL_FOLDER
         self._cluster.administer("global", "add", prefix, "--wait", f"{self._scenario.global_wait_ms}ms")
         self._journal.emit({"f": "global", "who": "harness", "at": 0, "prefix": prefix})
+
+    def _charge_visits(self, load: counts.Counts) -> None:
+        """An older release does not report its work, and a test that ends early has too few puts to judge."""
+        if self._plan.old or self._plan.seconds < script.START + counts.SECONDS_ALONE + counts.SECONDS_BESIDE:
+            return
+        for node in self._cluster:
+            simulated.call("SetWorkTimes", node.machine, counts.ROW_NANOSECONDS, counts.BYTE_NANOSECONDS)
+        self._journal.emit({"f": "charged", "who": "harness", "at": 0, "count_us": round(load.seconds_each * 1e6)})
 
     def _addressed(self, caller: script.Caller) -> Json:
         node = self._cluster[caller.node]

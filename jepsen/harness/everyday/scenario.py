@@ -5,7 +5,8 @@ import random
 from dataclasses import dataclass, replace
 from typing import NamedTuple
 
-from harness.everyday import hidden, recipes
+from harness.everyday import counts, hidden, recipes
+from harness.everyday.counts import Counts
 from harness.everyday.crowd import load
 from net.profile import DEFAULT_ELECTION_TIMEOUT_MS, ELECTION_ROUND_TRIPS
 from wire import MAX_VALUE_BYTES
@@ -66,6 +67,7 @@ DEFAULT_DEADLINE, DEFAULT_LOCK_TTL = 2, 10  # of the client library
 LOCAL_COMMIT_MS = 10  # bounds the simulated fsyncs and latencies of a commit
 SEEDS_PER_CROWD = 4  # Every multiple of this seed has a crowd.
 SEEDS_PER_RECIPE, FIRST_RECIPE_SEED = 10, 5  # These seeds are odd, so none has a crowd.
+SEEDS_PER_COUNTS, FIRST_COUNTS_SEED = 10, 9
 SMALL_DATABASE_BYTES = 32 << 20  # holds the data of a crowd without takes, but not its results
 
 
@@ -114,6 +116,7 @@ class Scenario:
     memory: int = 0  # --memory, or 0 for the default
     max_database_bytes: int = 0  # 0 for no limit
     main_recipe: recipes.Recipe | None = None  # None if the seed has no recipes
+    counts: Counts | None = None
     crowd: load.Crowd | None = None
     crowd_at_leader: bool = False  # A follower forwards only the writes of its gateways.
 
@@ -173,11 +176,12 @@ class Scenario:
         """The default, plus three times what the links need for a burst and for the stream's largest value before it.
 
         A global write's delay counts thrice too, because the largest range is deleted in up to three steps.
-        So does the time in which a crowd reads its replies."""
+        So does the time in which a crowd reads its replies, or in which a count waits for the others."""
         transfer = (self.burst_bytes + self.largest_value) / self.capacity + (
             self.crowd.transfer_seconds if self.crowd else 0
         )
-        return DEFAULT_DEADLINE + math.ceil(3 * (transfer + self.write_latency + self.global_delay))
+        queue = self.counts.queue_seconds if self.counts else 0
+        return DEFAULT_DEADLINE + math.ceil(3 * (transfer + queue + self.write_latency + self.global_delay))
 
     @property
     def ttl(self) -> int:
@@ -213,6 +217,7 @@ class Scenario:
                 f"with documents of {self.document_size} bytes",
             ),
             (self.main_recipe, f"the manual's transactions, mostly {self.main_recipe and self.main_recipe.operation}"),
+            (self.counts, str(self.counts)),
             (self.global_share, f"{self.global_share:.0%} global keys with a wait of {self.global_wait_ms} ms"),
             (self.idempotent_share, f"idempotency keys on {self.idempotent_share:.0%} of the writes"),
             (self.keyed_renewals, "idempotency keys on keep-alives"),
@@ -245,6 +250,8 @@ def of_seed(seed: int, above_ceiling: bool = False) -> Scenario:
         return _with_crowd(scenario, limits)
     if seed % SEEDS_PER_RECIPE == FIRST_RECIPE_SEED:
         return _with_recipes(scenario, limits)
+    if seed % SEEDS_PER_COUNTS == FIRST_COUNTS_SEED:
+        return _with_counts(scenario, limits)
     return _with_service(scenario, chance) if chance.random() < 0.5 else scenario
 
 
@@ -298,6 +305,20 @@ def _with_recipes(scenario: Scenario, chance: random.Random) -> Scenario:
         service_depth=32,
         client_link=Link(1000, 0),
         global_share=0,
+    )
+
+
+def _with_counts(scenario: Scenario, chance: random.Random) -> Scenario:
+    """The links are fast and short, so that the applier is the bottleneck.
+
+    With the smallest memory, simulated reads of the disk would add an unknown time to each count."""
+    link = Link(1000, chance.choice((0, 2)))
+    return replace(
+        _with_light_stream(scenario, link, rate=10),
+        counts=counts.choose(chance, PORTS),
+        client_link=link,
+        global_share=0,
+        memory=0,
     )
 
 

@@ -9,10 +9,10 @@ import random
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
-from harness.everyday import recipes
+from harness.everyday import counts, recipes
 from harness.everyday.crowd.load import IDEMPOTENCY_VERSION
 from harness.everyday.hidden import KINDS, RANGE_KEYS, Stock
-from harness.everyday.scenario import ALL_OPERATIONS, ETCD, GLOBAL_FOLDER, HTTP, OPERATIONS, Scenario
+from harness.everyday.scenario import ALL_OPERATIONS, ETCD, GLOBAL_FOLDER, HTTP, NATIVE, OPERATIONS, Scenario
 
 START = 1  # seconds before the first round, in which the leases and locks are acquired
 ROUND = 10  # seconds. The largest burst drains in half of that, despite the stream
@@ -61,6 +61,8 @@ def write(scenario: Scenario, seconds: float) -> list[Caller]:
     writer = _Writer(scenario)
     for start in range(START, int(seconds) + 1, ROUND):
         writer.add_round(start)
+    if scenario.counts:
+        writer.callers += _puts_and_counts(scenario, scenario.counts)
     for caller in writer.callers:
         caller.calls = sorted((call for call in caller.calls if call.due < seconds), key=lambda call: call.due)
     return writer.callers
@@ -88,6 +90,23 @@ def _choose_callers(scenario: Scenario, chance: random.Random) -> list[Caller]:
     return callers + [
         Caller(scenario.service_port, node, depth, chance.random() < 0.5)
         for _ in range(scenario.service_depth // depth)
+    ]
+
+
+def _puts_and_counts(scenario: Scenario, load: counts.Counts) -> list[Caller]:
+    """One caller sends a steady stream of puts. All counts are due at once, so their callers keep them in flight."""
+    chance = random.Random(f"{scenario.seed}/counts")
+    node, session = chance.randint(1, scenario.members), chance.random() < 0.5
+    puts = [
+        Call(START + number / counts.PUT_RATE, "put", counts.PUT_KEY, 1, cost=CALL_OVERHEAD)
+        for number in range((counts.SECONDS_ALONE + counts.SECONDS_BESIDE) * counts.PUT_RATE)
+    ]
+    count = Call(START + counts.SECONDS_ALONE, "count", counts.RANGE, 1, cost=CALL_OVERHEAD, stock=load.stock)
+    depth = 1 if load.port == HTTP else load.depth
+    connections = load.in_flight // depth
+    return [
+        Caller(NATIVE, node, counts.PUT_DEPTH, False, puts),
+        *(Caller(load.port, node, depth, session, [count] * (load.total // connections)) for _ in range(connections)),
     ]
 
 

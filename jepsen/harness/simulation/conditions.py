@@ -1,7 +1,7 @@
 """The stalls and delays that a seed chooses. Each test on virtual time imports this file, so its imports must stay cheap."""
 
 import random
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 # For a thread of each node, the share of its calls at which it stalls. The event loops make far more calls than the others.
 SLOW_ONE_IN = {
@@ -33,10 +33,15 @@ class Conditions:
     sync_us: int
     window: int
 
+    def without_stalls(self) -> "Conditions":
+        """For a test that judges latency, which the stalls would distort."""
+        return replace(self, stall_one_in=0, slow_thread="", slow_one_in=0)
+
     def describe(self) -> str:
+        stalls = f"one stall in {self.stall_one_in:,} calls" if self.stall_one_in else "no stalls"
         return (
             f"simulated with {self.latency_us} us of latency, fsyncs of {self.sync_us} us, TCP windows of "
-            f"{self.window >> 10} KiB, one stall in {self.stall_one_in:,} calls, and "
+            f"{self.window >> 10} KiB, {stalls}, and "
             + (f"a slow {self.slow_thread} thread" if self.slow_thread else "no slow thread")
         )
 

@@ -17,8 +17,8 @@ LARGEST_MEMTABLE = ("--memtable-bytes", f"{max(SIZES['--memtable-bytes']) // KIB
 def conditions_of(plan: Plan) -> Conditions:
     """With the smallest segments and a slower disk, a node would fall ever further behind the large values of all-features."""
     chosen = of_seed(plan.seed)
-    if plan.scenario:
-        return replace(chosen, window=plan.scenario.tcp_window)
+    if scenario := plan.scenario:
+        return replace(chosen.without_stalls() if scenario.counts else chosen, window=scenario.tcp_window)
     if not plan.kind.writes_heavily or plan.rate <= MAX_RATE_OF_SLOW_DISKS:
         return chosen
     return replace(chosen, sync_us=chosen.sync_us // 4, slow_one_in=4 * chosen.slow_one_in)

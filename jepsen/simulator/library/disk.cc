@@ -126,7 +126,8 @@ long Sync(int fd) {
   World& world = JoinedWorld();
   const Time began = Now();
   const Time usual = world.conditions.sync_time;
-  SleepFor(usual + world.disk.Below(world.disk.OneIn(kSlowSyncOneIn) ? kMaxSlowSyncTime : usual));
+  const bool slow = world.conditions.stall_one_in != 0 && world.disk.OneIn(kSlowSyncOneIn);
+  SleepFor(usual + world.disk.Below(slow ? kMaxSlowSyncTime : usual));
   if (!IsTracked(fd)) return 0;
   const struct stat status = StatusOf(fd);
   if (!ReachDisk(S_ISDIR(status.st_mode) ? kDirectorySyncCall : kFileSyncCall))

@@ -65,6 +65,10 @@ void SimulationSetWallClock(MachineId machine, int shift_seconds, double rate) {
   TheWorld().machines[machine].clock = {1s * shift_seconds, rate, Now()};
 }
 
+void SimulationSetWorkTimes(MachineId machine, int row_ns, int byte_ns) {
+  TheWorld().machines[machine].work_times = {1ns * row_ns, 1ns * byte_ns};
+}
+
 void SimulationSetLink(MachineId from, MachineId to, Passage passage, int delay_us, int jitter_us,
                        unsigned lost_per_million, int bytes_per_second) {
   TheWorld().network.links().Set(

@@ -1,4 +1,4 @@
-// The disk and the wall clock of one node's machine, which outlast its processes.
+// The disk, the wall clock and the speed of one node's machine, which outlast its processes.
 #pragma once
 
 #include <cstdint>
@@ -59,9 +59,16 @@ struct WallClock {
   }
 };
 
+// What a command takes for the data that it visits (base/simulated_work.h).
+struct WorkTimes {
+  Time per_row{0};
+  Time per_byte{0};
+};
+
 struct Machine {
   Disk disk{};
   WallClock clock{};
+  WorkTimes work_times{};
   bool powered = true;  // Without power, its sockets close without telling their peers.
 };
 

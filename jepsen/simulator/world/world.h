@@ -28,7 +28,7 @@ struct Conditions {
   std::uint64_t seed = 1;
   // At a lock or an I/O call, another thread may get the turn, or a node's thread may stall.
   std::uint64_t preempt_one_in = 16;
-  std::uint64_t stall_one_in = 0;
+  std::uint64_t stall_one_in = 0;      // 0 also rules out slow fsyncs
   std::array<char, 16> slow_thread{};  // the name of a node's thread that also stalls briefly
   std::uint64_t slow_one_in = 0;
   Time latency = 50us;

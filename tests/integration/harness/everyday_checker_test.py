@@ -4,7 +4,7 @@ import collections
 import unittest
 
 from harness import HarnessError, plan as plans
-from harness.everyday import checker, hidden, pool, recipes, scenario as scenarios, script
+from harness.everyday import checker, counts, hidden, pool, recipes, scenario as scenarios, script
 from harness.everyday.crowd import load
 from harness.simulation import search
 from wire import MAX_VALUE_BYTES
@@ -105,6 +105,40 @@ class Rules(unittest.TestCase):
         self.assertEqual([row["name"] for row in checker.check(older, DEADLINE) if not row["checked"]], ["copies"])
 
 
+def beside_counts(slow_puts, slow_ms, count_ms=10, counted_ms=50, puts=100):
+    """A journal with 100 puts of 5 ms, and then one count. Of the `puts` beside it, `slow_puts` take `slow_ms`."""
+
+    def call(name, key, invoked, ms):
+        times = {"invoked": invoked, "at": invoked + round(1000 * ms)}
+        return {"f": "call", "who": "native", "call": name, "key": key, "error": "", **times}
+
+    return [
+        *journal(),
+        {"f": "charged", "count_us": 1000 * count_ms},
+        *[call("put", counts.PUT_KEY, 0, 5)] * 100,
+        call("count", counts.RANGE, SECOND, counted_ms),
+        *(call("put", counts.PUT_KEY, SECOND, slow_ms if number < slow_puts else 5) for number in range(puts)),
+        *[call("put", counts.PUT_KEY, 2 * SECOND, 5)] * 1000,
+    ]
+
+
+class Pacing(unittest.TestCase):
+    def test_a_tenth_of_the_puts_must_not_wait_for_many_counts(self):
+        self.assertEqual(not_valid(beside_counts(slow_puts=100, slow_ms=25)), {})
+        self.assertEqual(not_valid(beside_counts(slow_puts=9, slow_ms=200)), {})
+        self.assertEqual(not_valid(beside_counts(slow_puts=10, slow_ms=25.1)), {"paced": False})
+
+    def test_cheap_counts_may_take_a_fixed_time(self):
+        self.assertEqual(not_valid(beside_counts(slow_puts=100, slow_ms=20, count_ms=1)), {})
+        self.assertEqual(not_valid(beside_counts(slow_puts=100, slow_ms=20.1, count_ms=1)), {"paced": False})
+
+    def test_counts_that_took_no_time_prove_nothing(self):
+        self.assertEqual(not_valid(beside_counts(slow_puts=0, slow_ms=5, counted_ms=9)), {"paced": "unknown"})
+
+    def test_a_few_puts_prove_nothing(self):
+        self.assertEqual(not_valid(beside_counts(slow_puts=0, slow_ms=5, puts=99)), {"paced": "unknown"})
+
+
 def calls_of(callers):
     return sorted((call for caller in callers for call in caller.calls), key=lambda call: call.due)
 
@@ -178,6 +212,19 @@ class Loads(unittest.TestCase):
         self.assertLessEqual(
             {(port, name) for name, one in scenarios.RECIPE_OPERATIONS.items() for port in one.ports}, seen
         )
+
+    def test_the_counts_stay_in_flight_beside_enough_puts(self):
+        counting = {scenario.counts: callers for scenario, callers in self.scripts.items() if scenario.counts}
+        self.assertEqual({chosen.port for chosen in counting}, set(scenarios.PORTS))
+        for chosen, callers in counting.items():
+            counters = [caller for caller in callers if any(call.key == counts.RANGE for call in caller.calls)]
+            self.assertEqual(sum(caller.depth for caller in counters), chosen.in_flight)
+            self.assertTrue(all(len(caller.calls) >= 2 * caller.depth for caller in counters), chosen)
+            sent = calls_of(counters)
+            first, last = sent[0].due, sent[0].due + len(sent) * chosen.seconds_each
+            puts = [call.due for call in calls_of(callers) if call.key == counts.PUT_KEY]
+            self.assertGreater(sum(due < first for due in puts), checker.MIN_PUTS)
+            self.assertGreater(sum(first <= due < last for due in puts), checker.MIN_PUTS)
 
     def test_crowds_have_every_transport_and_reply(self):
         crowded = [one for one in map(scenarios.of_seed, range(1, 501)) if one.crowd]
