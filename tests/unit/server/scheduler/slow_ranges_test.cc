@@ -48,6 +48,14 @@ TEST(SlowRanges, FewEnterTheLogWhileOverrunsRest) {
   }
 }
 
+TEST(SlowRanges, TheBonusesOfCheapWritesPayForFew) {
+  ModelLeader leader;
+  Teach(leader, 1'000, kCount);
+  leader.Add({2}, 100, kCheap);
+  leader.Add({2}, 20, kRange, kCount);
+  EXPECT_LE(leader.Commit().size(), 102U);
+}
+
 TEST(SlowRanges, AKnownSenderIsPacedAndNotDeferred) {
   ModelLeader leader;
   Teach(leader, 1'000, kCount);

@@ -78,7 +78,7 @@ TEST(WriteMixes, ABurstWithRareLargeValuesTakesFewRoundTrips) {
 TEST(WriteMixes, ALongChainCannotSaveUpForABulkWrite) {
   ModelLeader leader;
   leader.Add({1}, 2'000, kCheap);
-  leader.Add({1}, 1, kRange, 200'000);
+  leader.Add({1}, 1, kCheap, 200'000);
   EXPECT_EQ(leader.Commit().size(), 2'000U);
   EXPECT_EQ(leader.scheduler.ExpenseOf(2'000), WriteScheduler::Expense::kBulk);
 }
