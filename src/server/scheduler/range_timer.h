@@ -17,8 +17,10 @@ class RangeTimer {
  public:
   // Call it only for long ranges, because the fixed costs of short ones would distort the average.
   void Measure(const WriteUsage& used);
-  // Records the price of a range that the sender has completed.
+  // Records the price of a range that the sender has completed, or the part that a deferred one
+  // read.
   void Remember(const WriteSender& sender, std::uint64_t price, raft::Time now);
+  void Forget(const WriteSender& sender) { slow_.erase(sender); }
   void Sweep(raft::Time now);
 
   raft::Duration TimeFor(std::uint64_t price) const;

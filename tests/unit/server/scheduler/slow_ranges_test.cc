@@ -56,6 +56,29 @@ TEST(SlowRanges, TheBonusesOfCheapWritesPayForFew) {
   EXPECT_LE(leader.Commit().size(), 102U);
 }
 
+TEST(SlowRanges, TheFirstDeferralPacesTheRangesBehindIt) {
+  ModelLeader leader;
+  leader.nanos_per_unit = 1'000;
+  leader.Add({1}, 20, kRange, kCount);
+  leader.scheduler.SetOpenLanes({.overrun = false});
+  EXPECT_TRUE(leader.Commit().empty());
+  leader.scheduler.SetOpenLanes({});
+  leader.StartQueued();
+  ASSERT_GT(leader.log.size(), 1U);
+  for (const WriteScheduler::Start& entry : leader.log) {
+    EXPECT_EQ(leader.scheduler.ExpenseOf(entry.ticket), Expense::kOverrun);
+  }
+}
+
+TEST(SlowRanges, AShortRangeAfterABulkOneDoesNotRest) {
+  ModelLeader leader;
+  leader.nanos_per_unit = 1'000;
+  leader.Add({1}, 1, kRange, 600'000);
+  leader.RoundTrips();
+  leader.Add({1}, 1, kRange);
+  EXPECT_EQ(ExpenseOfLast(leader), Expense::kOrdinary);
+}
+
 TEST(SlowRanges, AKnownSenderIsPacedAndNotDeferred) {
   ModelLeader leader;
   Teach(leader, 1'000, kCount);
