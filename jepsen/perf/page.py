@@ -56,7 +56,8 @@ def notes(saved: Any) -> str:
         separate = "The large ones" if SmallOverwrites.name in saved["state"] else "They"
         lines.append(
             f"The overwrites ran once, on {small} GB (small) or {large} GB (large). "
-            f"{separate} are from a separate run with {programs(saved['overwrites_setup'])}."
+            f"{separate} are from a separate run with {programs(saved['overwrites_setup'])}, "
+            f"on {saved['overwrites_setup']['processor']}."
         )
         if any(not cell(results, "quorate", LATER_LIST_CPU) for results in overwrites.values()):
             lines.append("A later list without a CPU time is a single measurement.")

@@ -10,16 +10,6 @@ from xml.etree import ElementTree
 import bench
 from perf import conditions, page, published, rounds, tables
 
-# The next saved result must have all cases of these rows, and this set then becomes empty.
-ROWS_NEWER_THAN_THE_RESULT = {
-    "etcd-lock",
-    "thousand-gets",
-    "etcd-puts-tls",
-    "etcd-gets-tls",
-    "kubernetes",
-    "kubernetes-tls",
-}
-
 
 def saved(path):
     return json.loads((page.ROOT / path).read_text("utf-8"))
@@ -46,7 +36,7 @@ class BenchmarkPage(unittest.TestCase):
         result = page.read_comparison(page.ROOT)
         self.assertIsNone(conditions.etcd_warning(result["setup"]["versions"]["etcd"]))
         unmeasured = {workload.path[1] for workload in published.WORKLOADS if "etcd" not in workload.results(result)}
-        self.assertEqual(unmeasured, ROWS_NEWER_THAN_THE_RESULT)
+        self.assertEqual(unmeasured, set())
 
     def test_no_result_is_from_a_quick_trial(self):
         paths = (page.RESULT, page.OVERWRITES_RESULT, page.VOLUME_RESULT)
