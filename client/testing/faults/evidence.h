@@ -10,6 +10,10 @@
 
 namespace quorate::testing::internal {
 
+inline bool ShareConnection(const CallRecord& one, const CallRecord& other) {
+  return one.text.client == other.text.client;
+}
+
 // Each call that is passed in must be an element of the run. Searches return null without a match.
 class Evidence {
  public:
@@ -34,6 +38,16 @@ class Evidence {
       if (matches(*--one)) return one;
     }
     return nullptr;
+  }
+
+  // True if the calls have one connection, or if the later one's may have replaced the other.
+  // Connections that are in use at the same time are taken for different clients.
+  bool MayShareClient(const CallRecord& earlier, const CallRecord& later) const {
+    const auto beside = [](const CallRecord& call) {
+      return [&call](const CallRecord& one) { return ShareConnection(one, call); };
+    };
+    return ShareConnection(earlier, later) ||
+           (Previous(earlier, beside(later)) == nullptr && Next(later, beside(earlier)) == nullptr);
   }
 
   // Returns a name such as "#7". The trace then includes this call.

@@ -1,6 +1,7 @@
 // Each rule looks for one mistake in the calls around a fault. It returns what it has seen,
 // followed by advice, or an empty text. A relay cannot tell which thread made a call or why, so the
 // advice states what it assumes. It names only remedies that the port has and the call lacks.
+// A rule that relates two calls of one client needs a sign of that: their connection or their keys.
 #pragma once
 
 #include <string>

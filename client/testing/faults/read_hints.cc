@@ -24,7 +24,7 @@ std::string HintAtReadGoingBack(Evidence& evidence) {
   const CallRecord& read = evidence.call();
   const CallRecord* const earlier = evidence.Previous(
       read, [&](const CallRecord& one) { return one.HasRead(read.facts().read); });
-  if (!read.answer.ok() || earlier == nullptr ||
+  if (!read.answer.ok() || earlier == nullptr || !evidence.MayShareClient(*earlier, read) ||
       FindWriteBetween(evidence, read.facts().read.Intersection(earlier->facts().read), read,
                        *earlier) == nullptr) {
     return "";
@@ -49,7 +49,9 @@ std::string HintAtTornRead(Evidence& evidence) {
   const CallRecord& read = evidence.call();
   const CallRecord* const earlier =
       evidence.Previous(read, [](const CallRecord& one) { return one.HasRead(one.facts().read); });
-  if (read.kind != CallKind::kRead || earlier == nullptr || earlier->Repeats(read)) return "";
+  if (read.kind != CallKind::kRead || earlier == nullptr || earlier->Repeats(read) ||
+      !evidence.MayShareClient(*earlier, read))
+    return "";
   const CallRecord* const write = FindWriteBetween(evidence, earlier->facts().read, *earlier, read);
   if (write == nullptr || FindWriteBetween(evidence, read.facts().read, *earlier, read) == nullptr)
     return "";
@@ -64,14 +66,17 @@ std::string HintAtIgnoredReadError(Evidence& evidence) {
     return one.kind == CallKind::kRead && one.answer.ok() &&
            (one.Repeats(read) || !one.facts().read.Avoids(read.facts().read));
   };
-  const auto decides = [&](const CallRecord& one) { return one.IsOwnWrite() || retries(one); };
-  // The same connection is the best sign of the same caller.
-  const CallRecord* next = evidence.Next(read, [&](const CallRecord& one) {
-    return one.text.client == read.text.client && decides(one);
+  // If the read is repeated, a write in between may be that of any other thread.
+  if (read.kind != CallKind::kRead || evidence.Next(read, retries) != nullptr) return "";
+  const Clock::duration failed_at =
+      read.was_held && read.timeout.count() > 0 ? read.at + read.timeout : read.at;
+  const CallRecord* const next = evidence.Next(read, [&](const CallRecord& one) {
+    return one.IsOwnWrite() && one.at >= failed_at &&
+           (ShareConnection(read, one) ||
+            (one.facts().written.Meets(read.facts().read) && evidence.MayShareClient(read, one)));
   });
-  if (next == nullptr) next = evidence.Next(read, decides);
-  if (read.kind != CallKind::kRead || next == nullptr || !next->IsOwnWrite()) return "";
-  return "The write " + evidence.Cite(*next) + " followed before any successful repeat of " +
+  if (next == nullptr) return "";
+  return "The write " + evidence.Cite(*next) + " followed without a successful repeat of " +
          evidence.Cite(read) +
          ". Check that the program does not take a failed read for an absent key or the end of a "
          "list.";

@@ -61,7 +61,8 @@ std::string AgainstGap(Evidence& evidence, const CallRecord& start) {
 std::string HintAtWatchGap(Evidence& evidence) {
   constexpr int kStarts = 4;  // enough for two breaks, or for a rejected start and its successor
   const auto starts = [&](const CallRecord& one) {
-    return StartsWatchOf(one, WatchedKeys(evidence.call()));
+    return StartsWatchOf(one, WatchedKeys(evidence.call())) &&
+           evidence.MayShareClient(evidence.call(), one);
   };
   const CallRecord* start =
       starts(evidence.call()) ? &evidence.call() : evidence.Next(evidence.call(), starts);
@@ -112,7 +113,7 @@ std::string HintAtLaggingCopy(Evidence& evidence) {
       event, [&](const CallRecord& one) { return StartsWatchOf(one, event.answer.changed); });
   if (start == nullptr) return "";
   const CallRecord* const write = evidence.Next(event, [&](const CallRecord& one) {
-    return one.IsOwnWrite() && one.at < event.released_at &&
+    return one.IsOwnWrite() && ShareConnection(one, event) && one.at < event.released_at &&
            one.facts().written.Avoids(start->facts().read) &&
            one.facts().compared.Avoids(event.answer.changed);
   });
@@ -130,6 +131,9 @@ std::string HintAtBatch(Evidence& evidence) {
       batch->answer.first_index == batch->answer.index) {
     return "";
   }
+  if (!ShareConnection(*batch, evidence.call()) &&
+      !batch->answer.changed.Meets(WatchedKeys(evidence.call())))
+    return "";
   return evidence.Cite(*batch) + " delivered " + Counted(batch->answer.changes, "change") +
          " at once, and was the first response to deliver several. Check that the program handles "
          "all of them.";

@@ -12,6 +12,16 @@ const CallRecord* FindRepeat(const Evidence& evidence) {
   });
 }
 
+// Several clients may send equal writes. A connection that did so before the fault is another
+// one's.
+bool IsRetry(const Evidence& evidence, const CallRecord& repeat) {
+  const CallRecord& write = evidence.call();
+  const auto is_routine = [&](const CallRecord& one) {
+    return ShareConnection(one, repeat) && one.Repeats(write);
+  };
+  return ShareConnection(write, repeat) || evidence.Previous(write, is_routine) == nullptr;
+}
+
 // `on_etcd` is for the port that cannot deduplicate.
 std::string SafeRetry(const CallRecord& write, const char* on_etcd) {
   if (write.text.port == Port::kEtcd) return on_etcd;
@@ -71,6 +81,8 @@ std::string HintAtPrematureRead(Evidence& evidence) {
     return "";
   const CallRecord* const repeat = FindRepeat(evidence);
   if (repeat != nullptr && !repeat->answer.ok()) return "";
+  if (!ShareConnection(*read, write) && (repeat == nullptr || !ShareConnection(*read, *repeat)))
+    return "";
   const bool is_safe = write.facts().is_deduplicated || !write.facts().compared.IsEmpty();
   return "The read " + evidence.Cite(*read) + " did not show " + evidence.Cite(write) +
          ", which took effect afterwards. A read cannot prove that a write has failed: " +
@@ -81,7 +93,8 @@ std::string HintAtPrematureRead(Evidence& evidence) {
 std::string HintAtDoubleExecution(Evidence& evidence) {
   const CallRecord& write = evidence.call();
   const CallRecord* const repeat = FindRepeat(evidence);
-  if (!write.HasWritten(write.facts().written) || repeat == nullptr || !repeat->answer.ok())
+  if (!write.HasWritten(write.facts().written) || repeat == nullptr || !repeat->answer.ok() ||
+      !IsRetry(evidence, *repeat))
     return "";
   return evidence.Cite(*repeat) + " is the same write as " + evidence.Cite(write) +
          ", and both were executed. If it must run only once, " + SafeRetry(write, kWriteMarker);
@@ -97,7 +110,7 @@ std::string HintAtSelfConflict(Evidence& evidence) {
   const CallRecord* const repeat = FindRepeat(evidence);
   if (!write.HasWritten(write.facts().compared) || repeat == nullptr ||
       repeat->answer.status != Answer::Status::kConditionFalse || ChecksMarker(evidence, *repeat) ||
-      IsGuardedByMarker(evidence)) {
+      IsGuardedByMarker(evidence) || !IsRetry(evidence, *repeat)) {
     return "";
   }
   return evidence.Cite(*repeat) + " repeats " + evidence.Cite(write) +
@@ -111,8 +124,9 @@ std::string HintAtUnsettledWrite(Evidence& evidence) {
   // With an idempotency key, a rejection leaves the outcome unknown.
   const bool is_settled = write.error == ImitatedError::kNoLeader && !write.facts().is_deduplicated;
   if (write.is_minor || is_settled || FindRepeat(evidence) != nullptr) return "";
-  const CallRecord* const next =
-      evidence.Next(write, [](const CallRecord& one) { return one.IsOwnWrite(); });
+  const CallRecord* const next = evidence.Next(write, [&](const CallRecord& one) {
+    return one.IsOwnWrite() && ShareConnection(one, write);
+  });
   if (next == nullptr) return "";
   if (write.answer.ok() && next->site == write.site && next->answer.ok()) {
     return evidence.Cite(write) + " took effect, and " + evidence.Cite(*next) +
@@ -144,6 +158,10 @@ std::string HintAtRace(Evidence& evidence) {
              changed_by(one).Avoids(write.facts().compared);
     });
     if (rival == nullptr) continue;
+    const bool is_writers_read =
+        ShareConnection(*read, write) ||
+        (read->facts().read.Meets(write.facts().written) && evidence.MayShareClient(*read, write));
+    if (!is_writers_read) continue;
     return evidence.Cite(*rival) + " changed " + ShowRange(changed_by(*rival).ranges().front()) +
            " between the read " + evidence.Cite(*read) + " and the write " + evidence.Cite(write) +
            ", which has no condition on it. If the write depends on that read, add one.";
@@ -157,6 +175,13 @@ std::string HintAtMissingFence(Evidence& evidence) {
   if (!write.IsOwnWrite() || !write.answer.ok() || write.claims_keys ||
       !write.facts().compared.Avoids(lock))
     return "";
+  // A pause also holds the writes of clients that have nothing to do with the lock.
+  const CallRecord* const claim =
+      evidence.Previous(write, [](const CallRecord& one) { return one.claims_keys; });
+  const CallRecord* const rival = evidence.Next(write, [&](const CallRecord& one) {
+    return one.HasWritten(write.facts().written) && one.answer.index < write.answer.index;
+  });
+  if (claim != nullptr && !ShareConnection(*claim, write) && rival == nullptr) return "";
   return evidence.Cite(write) + " took effect after " + ShowKey(write.ended_key) +
          " had ended, and has no condition on that key. If the key protects this write, compare "
          "its "
@@ -165,8 +190,9 @@ std::string HintAtMissingFence(Evidence& evidence) {
 
 std::string HintAtIgnoredExpiry(Evidence& evidence) {
   const CallRecord* const notice = evidence.First([&](const CallRecord& one) {
+    const bool only_revokes = one.is_minor && one.text.is_notable;
     return &one >= &evidence.call() && one.answer.status == Answer::Status::kLeaseEnded &&
-           !one.is_lost;
+           !one.is_lost && !only_revokes;
   });
   const auto claims_again = [](const CallRecord& one) {
     return one.claims_keys && one.answer.status != Answer::Status::kLeaseEnded;

@@ -178,6 +178,46 @@ TEST_F(TestingHints, AFailedReadThatIsRepeatedGetsNone) {
   EXPECT_TRUE(Hints("The write #3"));
 }
 
+TEST_F(TestingHints, AFailedReadIsNotBlamedOnTheWriteOfAnotherClient) {
+  With(FaultKind::kFailedRead, Read("k", 0)).answer = {};
+  CallRecord& write = Write("other", 1, 5);
+  write.text.client = "other";
+  EXPECT_EQ(Hint(), "");
+  write.text.facts.written = Only("k");
+  EXPECT_TRUE(Hints("The write #2"));
+  Read("k", 5);
+  EXPECT_EQ(Hint(), "");
+}
+
+TEST_F(TestingHints, AFailedWriteIsNotBlamedOnTheCallsOfAnotherClient) {
+  Write("k", 1, 4).text.client = "other";
+  With(FaultKind::kLate, Write("k", 1, 7));
+  Read("k", 4).text.client = "reader";
+  Write("other", 1, 5).text.client = "writer";
+  EXPECT_EQ(Hint(), "");
+  Write("k", 1, 8).text.client = "other";
+  EXPECT_EQ(Hint(), "");
+}
+
+TEST_F(TestingHints, ARaceNeedsAReadOfTheWriter) {
+  CallRecord& read = Read("k", 4);
+  With(FaultKind::kSlow, Write("order", 1, 6));
+  Write("k", 2, 5).text.client = "other";
+  EXPECT_TRUE(Hints("#3 changed k"));
+  read.text.client = "other";
+  EXPECT_EQ(Hint(), "");
+}
+
+TEST_F(TestingHints, APausedWriteNeedsAFenceOnlyIfItIsTheHoldersOrHasARival) {
+  Write("lock", 1, 4).claims_keys = true;
+  CallRecord& write = With(FaultKind::kPause, Write("k", 1, 7));
+  write.ended_key = "lock";
+  write.text.client = "other";
+  EXPECT_EQ(Hint(), "");
+  Write("k", 2, 6);
+  EXPECT_TRUE(Hints("after lock had ended"));
+}
+
 TEST_F(TestingHints, AWatchIsToldToResumeOnlyIfItDoesNot) {
   Read("k", 4);
   With(FaultKind::kBrokenWatch, Changes({5})).is_lost = true;
@@ -208,6 +248,8 @@ TEST_F(TestingHints, ALagMattersOnlyIfTheProgramActsMeanwhile) {
   EXPECT_EQ(Hint(), "");
   event.released_at = std::chrono::minutes(1);
   EXPECT_TRUE(Hints("sent #3 before it received #2"));
+  run.calls.back().text.client = "other";
+  EXPECT_EQ(Hint(), "");
 }
 
 TEST_F(TestingHints, ALongTraceKeepsTheCitedCallsAndCountsTheOthers) {
