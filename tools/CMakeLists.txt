@@ -41,6 +41,7 @@ quorate_library(quorate_app_test
   app_test/etcd/grpc_call.cc app_test/etcd/grpc_relay.cc app_test/etcd/grpc_streams.cc app_test/etcd/grpc_unary.cc
   app_test/etcd/http2_peer.cc
   app_test/agenda.cc app_test/diagnosis.cc app_test/findings.cc app_test/runner.cc app_test/symptoms.cc app_test/process_tree.cc
+  app_test/budget.cc app_test/failure_files.cc app_test/give_ups.cc app_test/sequel.cc
   app_test/program.cc app_test/search.cc app_test/test_command.cc app_test/trial.cc app_test/verdict_report.cc)
 target_link_libraries(quorate_app_test PUBLIC quorate_tools quorate_testing PRIVATE quorate_etcd_json quorate_etcd_proto nghttp2::nghttp2)
 quorate_optimize(g quorate_app_test)

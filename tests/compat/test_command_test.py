@@ -65,6 +65,13 @@ class TestCommand(ProgramTest):
         self.assertEqual((verdict["faults"], verdict["shapes"]), ({"late": 1}, {"late/last": 1}))
         self.has_fields(verdict["failure"]["calls"][0]["fault"], "kind shape")
 
+    def test_a_replay_of_0_21(self) -> None:
+        verdict = self.verdict(FAILED, PAYS_TWICE, "--ci", "--replay", "lost-reply:1.0@incr:balance")
+        self.has_fields(verdict, "gave_up unfinished needed_budget untested_reads")
+        self.has_fields(verdict["failure"], "looks_given_up trace_file output_file")
+        verdict = self.verdict(INCONCLUSIVE, "quorate get k; [ $? = 3 ]", "--ci", "--replay", "failed-read:1.0@get:k")
+        self.assertEqual(verdict["gave_up"], [{"site": "get k", "faults": {"failed-read": 1}}])
+
     def test_the_choice_of_shapes(self) -> None:
         script = "curl $QUORATE_HTTP/v1/keys/k; true"
         mild, both = {"failed-read"}, {"failed-read", "failed-read/error"}

@@ -40,7 +40,7 @@ std::vector<Fault> Agenda::Entry::FaultsWith(const Fault& last) const {
 }
 
 Stage Agenda::Entry::stage() const {
-  if (!IsHard(target.fault.kind)) return Stage::kMild;
+  if (!IsHard(target.fault.kind)) return target.is_reuse ? Stage::kReuse : Stage::kMild;
   if (!target.enabling.empty()) return Stage::kHardInRecovery;
   return target.fault.kind <= FaultKind::kDelayedWatchLong ? Stage::kQuickHard : Stage::kHard;
 }
@@ -57,13 +57,25 @@ bool Agenda::HasUnclearSite(const RunRecord& run) const {
   });
 }
 
+void Agenda::Add(testing::internal::Target target) {
+  if (std::ranges::count(kinds_, target.fault.kind) > 0) {
+    entries_.push_back({std::move(target)});
+  } else {
+    omitted_.insert(target.fault.kind);
+  }
+}
+
 void Agenda::AddSitesOf(const RunRecord& run) {
-  for (testing::internal::Target& target : sites_.TakeNewTargets(run)) {
-    if (std::ranges::count(kinds_, target.fault.kind) > 0) {
-      entries_.push_back({std::move(target)});
-    } else {
-      omitted_.insert(target.fault.kind);
-    }
+  for (testing::internal::Target& target : sites_.TakeNewTargets(run)) Add(std::move(target));
+}
+
+// A known site may suit a fault only during the recovery, and AddSitesOf() has then added it.
+void Agenda::AddReusedSitesOf(const RunRecord& run, const RunRecord& plain) {
+  for (testing::internal::Target& target : sites_.TakeRecoveryTargets(run, plain)) {
+    const auto is_same = [&target](const Entry& entry) {
+      return entry.target.fault == target.fault && entry.target.enabling == target.enabling;
+    };
+    if (std::ranges::none_of(entries_, is_same)) Add(std::move(target));
   }
 }
 
@@ -85,7 +97,7 @@ std::optional<std::vector<Fault>> Agenda::TakeAlternative(Stage stage) {
   const auto cost = [](const Entry& entry) { return CostOf(entry.FaultsWith(entry.target.fault)); };
   // Many slow variations of the mild shapes must not keep the hard ones from their turn.
   const auto order = [&](const Entry& entry) {
-    return std::pair(entry.stage() != Stage::kQuickHard, cost(entry));
+    return std::tuple(entry.stage() != Stage::kQuickHard, entry.target.is_reuse, cost(entry));
   };
   Entry* best = nullptr;
   for (Entry& entry : entries_) {
@@ -106,9 +118,12 @@ Coverage Agenda::coverage() const {
     if (fault.site) sites.emplace(fault.site->operation, fault.site->key);
     if (entry.was_injected) {
       ++coverage.tried;
-    } else {
-      (entry.attempts == 0 ? coverage.not_started : coverage.not_reached).push_back(fault);
+      if (entry.gave_up) ++coverage.gave_up;
+      continue;
     }
+    UntriedFault untried{fault};
+    if (entry.target.is_reuse) untried.after = entry.target.enabling.front();
+    (entry.attempts == 0 ? coverage.not_started : coverage.not_reached).push_back(untried);
   }
   // Only the calls of a restartable program are candidates for crash/before.
   const bool is_restartable = omitted_.contains(FaultKind::kCrashBefore) ||

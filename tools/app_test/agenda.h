@@ -15,19 +15,25 @@
 
 namespace quorate::tools::app_test {
 
+struct UntriedFault {
+  Fault fault;
+  std::optional<Fault> after{};  // if the site is reused in the recovery from that fault
+};
+
 struct Coverage {
   std::size_t sites = 0;
   std::size_t tried = 0;
-  std::vector<Fault> not_started{};
-  std::vector<Fault> not_reached{};  // because the program did not make the call again
+  std::size_t gave_up = 0;  // of those that were tried
+  std::vector<UntriedFault> not_started{};
+  std::vector<UntriedFault> not_reached{};  // because the program did not make the call again
   // The kinds that suit a call but were not chosen, with the flag that each needs.
   std::map<FaultKind, std::string> omitted{};
 
   std::size_t total() const { return tried + not_started.size() + not_reached.size(); }
 };
 
-// Each stage includes the earlier ones.
-enum class Stage : std::uint8_t { kMild, kQuickHard, kHard, kHardInRecovery };
+// Each stage includes the earlier ones. kReuse has the mild shapes of sites that a recovery reuses.
+enum class Stage : std::uint8_t { kMild, kReuse, kQuickHard, kHard, kHardInRecovery };
 
 class Agenda {
  public:
@@ -35,6 +41,7 @@ class Agenda {
     testing::internal::Target target;
     int attempts = 0;
     bool was_injected = false;
+    bool gave_up = false;
     std::size_t alternatives_taken = 0;
 
     Stage stage() const;
@@ -49,6 +56,8 @@ class Agenda {
   // True if the run has a new site whose key may be random. Only a second run can tell.
   bool HasUnclearSite(const RunRecord& run) const;
   void AddSitesOf(const RunRecord& run);
+  // `plain` is a run without faults.
+  void AddReusedSitesOf(const RunRecord& run, const RunRecord& plain);
   // Returns null if no entry is left.
   Entry* Next(Stage stage);
 
@@ -57,6 +66,8 @@ class Agenda {
   Coverage coverage() const;
 
  private:
+  void Add(testing::internal::Target target);
+
   testing::internal::Sites& sites_;
   const std::vector<FaultKind> kinds_;
   std::deque<Entry> entries_;

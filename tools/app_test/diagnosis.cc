@@ -7,7 +7,8 @@ namespace quorate::tools::app_test {
 namespace {
 
 // Keeps the run if it has the same failure.
-bool ShrinkTo(const std::vector<Fault>& faults, Runner& runner, Failure& failure) {
+bool ShrinkTo(const std::vector<Fault>& faults, Runner& runner, const GiveUps& give_ups,
+              Failure& failure) {
   ++failure.shrinking_runs;
   Trial trial =
       runner.RunWith(faults, "shrinking a failure: " + std::to_string(faults.size()) + " of " +
@@ -16,6 +17,7 @@ bool ShrinkTo(const std::vector<Fault>& faults, Runner& runner, Failure& failure
       runner.symptoms().Of(trial.end) != runner.symptoms().Of(failure.trial.end)) {
     return false;
   }
+  if (runner.limits().is_ci && give_ups.LooksGivenUp(trial)) return false;
   failure.faults = trial.run.Faults();
   failure.trial = std::move(trial);
   return true;
@@ -35,11 +37,9 @@ void RepeatWithoutFaults(Runner& runner, Failure& failure) {
   }
 }
 
-}  // namespace
-
 // Removes ever smaller groups of faults, the earliest first, because a program usually stops soon
 // after the fault that matters.
-void Shrink(Runner& runner, Failure& failure) {
+void RemoveFaults(Runner& runner, const GiveUps& give_ups, Failure& failure) {
   // Enough to find two faults among dozens, while the user still waits for the result.
   constexpr int kMaxRuns = 40;
   const auto deadline = runner.elapsed() + std::chrono::minutes(2);
@@ -51,16 +51,29 @@ void Shrink(Runner& runner, Failure& failure) {
   // A seed's own faults name exact keys, so the removal of one does not move the others. They miss
   // if the keys are random, and the faults that are aimed at sites then remain.
   if (failure.seed != 0 && faults.size() > 1 && may_continue()) {
-    ShrinkTo(failure.trial.run.Faults(), runner, failure);
+    ShrinkTo(failure.trial.run.Faults(), runner, give_ups, failure);
   }
   for (std::size_t size = (faults.size() + 1) / 2; size > 0 && faults.size() > 1; size /= 2) {
     for (std::size_t at = 0; at < faults.size() && size < faults.size() && may_continue();) {
       std::vector<Fault> fewer = faults;
       const auto first = fewer.begin() + static_cast<std::ptrdiff_t>(at);
       fewer.erase(first, first + static_cast<std::ptrdiff_t>(std::min(size, faults.size() - at)));
-      if (!ShrinkTo(fewer, runner, failure)) at += size;
+      if (!ShrinkTo(fewer, runner, give_ups, failure)) at += size;
     }
   }
+}
+
+}  // namespace
+
+// With fewer faults, the program may be merely slow, so such a hang needs the whole timeout again.
+void Shrink(Runner& runner, const GiveUps& give_ups, Failure& failure) {
+  Failure smaller = failure;
+  RemoveFaults(runner, give_ups, smaller);
+  if (smaller.trial.is_cut_short) {
+    smaller.trial = runner.RunInFull(smaller.faults, "confirming a hang");
+    if (smaller.trial.end.kind != ProgramEnd::Kind::kHung) return;
+  }
+  failure = std::move(smaller);
 }
 
 void Confirm(Runner& runner, Failure& failure) {
@@ -73,7 +86,7 @@ void Confirm(Runner& runner, Failure& failure) {
   const auto may_continue = [&] {
     return !runner.failure_without_faults() && (runs.with_faults < kMinRepeats || runner.HasTime());
   };
-  // Each repeat of a hang costs the whole timeout.
+  // The repeats of a hang are cut short, but still cost seconds.
   const int rounds = failure.trial.end.kind == ProgramEnd::Kind::kHung ? kMinRepeats : kRounds;
   for (int round = 0; round < rounds && may_continue(); ++round) {
     // The order changes, because a program may fail in every second run.

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "tools/app_test/give_ups.h"
 #include "tools/app_test/runner.h"
 
 namespace quorate::tools::app_test {
@@ -26,10 +27,13 @@ struct Failure {
   bool reproduced = false;
   bool is_unhandled_error = false;
   std::vector<std::string> causes{};  // of all runs that failed alike, such as "slow on put a"
+  bool looks_given_up = false;        // so --ci, which is off, would not report it
+  std::string trace_file{};           // these two are empty if they could not be saved
+  std::string output_file{};
 };
 
 // Both functions stop if the program fails without faults.
-void Shrink(Runner& runner, Failure& failure);
+void Shrink(Runner& runner, const GiveUps& give_ups, Failure& failure);
 void Confirm(Runner& runner, Failure& failure);
 
 }  // namespace quorate::tools::app_test

@@ -9,8 +9,6 @@
 namespace quorate::tools::app_test {
 namespace {
 
-using testing::internal::CallRecord;
-
 bool MayFailCall(FaultKind kind) {
   constexpr std::array kKinds = {FaultKind::kLostReply,   FaultKind::kLostRequest,
                                  FaultKind::kLate,        FaultKind::kFailedRead,
@@ -34,17 +32,19 @@ bool IsDiagnosed(const Failure& failure) {
 }
 
 std::string DescribeCause(const Failure& failure) {
-  if (failure.seed != 0) return "seed " + std::to_string(failure.seed);
+  const std::string doubt = failure.trial.is_cut_short ? " (suspected)" : "";
+  if (failure.seed != 0) return "seed " + std::to_string(failure.seed) + doubt;
   std::string text;
   for (const Fault& fault : failure.faults) {
     text.append(text.empty() ? "" : ", then ").append(Describe(fault));
   }
-  return text;
+  return text + doubt;
 }
 
 }  // namespace
 
 void Findings::Add(Trial trial, std::uint64_t seed) {
+  if (trial.end.kind == ProgramEnd::Kind::kHung) runner_.ExpectHangs();
   const std::vector<Fault> faults =
       seed == 0 ? trial.run.Faults() : runner_.sites().AimedFaults(trial.run);
   failures_.push_back({.trial = std::move(trial),
@@ -116,8 +116,8 @@ void Findings::Diagnose(bool with_unhandled_errors) {
       if (runner_.failure_without_faults()) return;
       if (!runner_.HasTime() && std::ranges::any_of(failures_, IsDiagnosed)) return;
       Failure& failure = failures_[index];
-      if (!IsDiagnosed(failure)) {
-        Shrink(runner_, failure);
+      if (!IsDiagnosed(failure) && !failure.trial.is_cut_short) {
+        Shrink(runner_, give_ups_, failure);
         Confirm(runner_, failure);
       }
       if (failure.reproduced) break;

@@ -10,7 +10,7 @@ namespace quorate::tools::app_test {
 
 class Findings {
  public:
-  explicit Findings(Runner& runner) : runner_(runner) {}
+  Findings(Runner& runner, const GiveUps& give_ups) : runner_(runner), give_ups_(give_ups) {}
 
   void Add(Trial trial, std::uint64_t seed);
   // Shrinks and confirms one failure of each new group. Only the first may begin after the budget.
@@ -32,6 +32,7 @@ class Findings {
   bool IsUnhandledError(std::size_t index, const std::vector<Symptom>& symptoms) const;
 
   Runner& runner_;
+  const GiveUps& give_ups_;
   std::vector<Failure> failures_;
 };
 

@@ -111,9 +111,10 @@ Programs::~Programs() {
 ProgramEnd Programs::Run(const std::vector<std::string>& command,
                          const std::function<bool(std::chrono::nanoseconds)>& must_stop) {
   constexpr std::chrono::milliseconds kPollInterval{2};
+  ++runs_;
   SpawnOptions options{.arguments = {"/bin/sh", "-c", "exec \"$@\"", "quorate test"},
                        .environment = environment_,
-                       .output = directory_->path() + "/output" + std::to_string(++runs_),
+                       .output = OutputPath(),
                        .group = directory_->process_group()};
   options.arguments.insert(options.arguments.end(), command.begin(), command.end());
   std::unique_lock lock(mutex_);
@@ -140,6 +141,22 @@ ProgramEnd Programs::Run(const std::vector<std::string>& command,
   if (WIFEXITED(status))
     return {ProgramEnd::Kind::kExited, WEXITSTATUS(status), EndOfFile(options.output)};
   return {ProgramEnd::Kind::kSignalled, WTERMSIG(status), EndOfFile(options.output)};
+}
+
+std::string Programs::OutputPath() const {
+  return directory_->path() + "/output" + std::to_string(runs_);
+}
+
+std::shared_ptr<const std::string> Programs::KeepOutput(const std::string& directory) const {
+  const std::string path = fs::path(directory) / fs::path(directory_->path()).filename();
+  std::error_code error;
+  fs::rename(OutputPath(), path, error);
+  if (error) return nullptr;
+  return {new std::string(path), [](const std::string* file) {
+            std::error_code ignored;
+            fs::remove(*file, ignored);
+            delete file;
+          }};
 }
 
 void Programs::Crash() {

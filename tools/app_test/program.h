@@ -22,6 +22,8 @@ struct ProgramEnd {
   Kind kind = Kind::kExited;
   int code = 0;          // the exit code, or the number of the signal
   std::string output{};  // the end of stdout and stderr
+  // The path of a file with all output, or null. The last copy of the pointer removes the file.
+  std::shared_ptr<const std::string> output_file{};
 
   bool ExitedWith(int wanted) const { return kind == Kind::kExited && code == wanted; }
   // Such as "exited with 1".
@@ -45,6 +47,8 @@ class Programs {
   // Returns once the program has ended, or when `must_stop` is true for the time since its start.
   ProgramEnd Run(const std::vector<std::string>& command,
                  const std::function<bool(std::chrono::nanoseconds)>& must_stop);
+  // Moves the output of the last Run() into `directory`, for ProgramEnd::output_file.
+  std::shared_ptr<const std::string> KeepOutput(const std::string& directory) const;
   // Kills the processes of the Run() in progress, which then starts its program again. Any thread
   // may call this function.
   void Crash();
@@ -52,6 +56,8 @@ class Programs {
   std::function<void()> FindWorker(std::uint16_t source_port);
 
  private:
+  std::string OutputPath() const;
+
   std::vector<std::string> environment_;
   std::unique_ptr<ScratchDirectory> directory_;
   std::set<pid_t> other_children_;

@@ -1,6 +1,7 @@
 // Makes the runs of one search, keeps its time, and learns sites and harmless output from each run.
 #pragma once
 
+#include <algorithm>
 #include <chrono>
 #include <exception>
 #include <functional>
@@ -31,29 +32,49 @@ inline constexpr int kPausesPerBudget = 6;
 struct SearchLimits {
   std::chrono::milliseconds budget = std::chrono::milliseconds::max();
   std::chrono::milliseconds max_pause = FaultPlan().max_pause;
+  bool is_ci = false;
 };
 
 class Runner {
  public:
   Runner(SearchHost host, SearchLimits limits) : host_(std::move(host)), limits_(limits) {}
 
-  Trial Run(const FaultPlan& plan, const std::string& purpose);
+  Trial Run(FaultPlan plan, const std::string& purpose);
   Trial RunWith(std::vector<Fault> faults, const std::string& purpose);
+  // The run is never cut short.
+  Trial RunInFull(std::vector<Fault> faults, const std::string& purpose);
+  // From now on, a run with faults is cut short if it takes much longer than all that have ended.
+  // The verdict must no longer depend on such runs, so call this only after a full timeout.
+  void ExpectHangs() { expects_hangs_ = true; }
 
   std::chrono::milliseconds elapsed() const { return host_.elapsed(); }
   bool HasTime() const { return elapsed() < limits_.budget; }
   const SearchLimits& limits() const { return limits_; }
   testing::internal::Sites& sites() { return sites_; }
   const Symptoms& symptoms() const { return symptoms_; }
+  // The first two runs that passed without faults, and the latest one.
+  const std::vector<RunRecord>& plain_runs() const { return plain_runs_; }
+  // True if the first of them used a single etcd address, which --ci turns into a load balancer.
+  bool has_one_etcd_address() const { return has_one_etcd_address_; }
+  std::chrono::milliseconds MeanRunTime() const { return elapsed() / std::max(runs_, 1); }
   // After such a run, a failure can no longer be blamed on a fault.
   const std::optional<Trial>& failure_without_faults() const { return failure_without_faults_; }
 
  private:
+  FaultPlan PlanOf(std::vector<Fault> faults) const;
+  Trial Execute(FaultPlan plan, const std::string& purpose);
+  void KeepPlainRun(const Trial& trial);
+
   const SearchHost host_;
   const SearchLimits limits_;
   testing::internal::Sites sites_;
   Symptoms symptoms_;
   std::optional<Trial> failure_without_faults_;
+  std::vector<RunRecord> plain_runs_;
+  bool has_one_etcd_address_ = false;
+  int runs_ = 0;
+  std::chrono::nanoseconds longest_run_{0};  // of those that have ended
+  bool expects_hangs_ = false;
 };
 
 }  // namespace quorate::tools::app_test

@@ -2,23 +2,57 @@
 
 #include <algorithm>
 #include <chrono>
+#include <set>
 #include <utility>
 
+#include "tools/app_test/budget.h"
+
 namespace quorate::tools::app_test {
+namespace {
+
+// The sites that read keys of an earlier write with a weak level, and could never miss that write.
+std::vector<std::string> FreshReadsOf(const RunRecord& run, const testing::internal::Sites& sites) {
+  using testing::internal::Candidate;
+  std::map<std::string, const CallRecord*> last_reads;
+  std::set<std::string> may_be_stale;
+  for (const CallRecord& call : run.calls) {
+    if (!call.is_weak || call.text.port != testing::internal::Port::kEtcd) continue;
+    last_reads[sites.NameOf(call.site)] = &call;
+    if (std::ranges::count(call.candidates, FaultKind::kStale, &Candidate::kind) > 0)
+      may_be_stale.insert(sites.NameOf(call.site));
+  }
+  std::vector<std::string> names;
+  for (const auto& [name, read] : last_reads) {
+    const auto writes = [&keys = read->facts().read](const CallRecord& one) {
+      return one.HasWritten(keys);
+    };
+    if (!may_be_stale.contains(name) && std::any_of(run.calls.data(), read, writes))
+      names.push_back(name);
+  }
+  return names;
+}
+
+}  // namespace
 
 // Seeds find the bugs that need several faults, and reach many sites in few runs. A program that is
 // too large for the budget therefore gets them in the third quarter of the time. Seeds and
 // variations only repeat the mild shapes, so they give way to the quick hard shapes after a fifth
-// of the budget. The variations give way to the slow ones after two fifths.
+// of the budget. The variations give way to the slow ones after two fifths. With --ci, the verdict
+// needs all mild shapes, so they come first, and these shares are those of the remaining time.
 SearchResult Search::Sweep() {
   constexpr std::uint64_t kSeeds = 20;  // about three for each kind of fault
   AfterPlainRun([this](const RunRecord& plain) {
     const Trial second = runner_.RunWith({}, "running without faults again");
     agenda_.AddSitesOf(plain);
     agenda_.AddSitesOf(second.run);
-    const auto budget = runner_.limits().budget;
     constexpr auto kEnd = std::chrono::milliseconds::max();
-    CoverSites(Stage::kMild, budget / 2);
+    std::chrono::milliseconds start{0};
+    if (runner_.limits().is_ci) {
+      CoverSites(Stage::kReuse, kEnd);
+      start = std::min(runner_.elapsed(), runner_.limits().budget);
+    }
+    const auto budget = runner_.limits().budget - start;
+    CoverSites(Stage::kMild, start + budget / 2);
     FaultCounts seeded;
     std::copy_n(plain.candidates.numbers.begin(), testing::internal::kSeededFaultKinds,
                 seeded.numbers.begin());
@@ -27,18 +61,22 @@ SearchResult Search::Sweep() {
     const auto run_seeds = [&](std::chrono::milliseconds until) {
       while (runner_.elapsed() < until && RunSeed(seed, kSeeds, seeded, max_pause)) ++seed;
     };
-    run_seeds(budget / 5);
-    RunAlternatives(Stage::kMild, budget / 5);
+    run_seeds(start + budget / 5);
+    RunAlternatives(Stage::kMild, start + budget / 5);
     CoverSites(Stage::kQuickHard, runner_.elapsed() + budget / 10);
-    run_seeds(std::clamp(runner_.elapsed() + budget / 4, budget / 2, budget / 4 * 3));
-    RunAlternatives(Stage::kMild, budget / 5 * 2);
+    CoverSites(Stage::kReuse, runner_.elapsed() + budget / 10);
+    run_seeds(
+        std::clamp(runner_.elapsed() + budget / 4, start + budget / 2, start + budget / 4 * 3));
+    RunAlternatives(Stage::kMild, start + budget / 5 * 2);
     CoverSites(Stage::kHard, kEnd);
     run_seeds(kEnd);
-    RunAlternatives(Stage::kHard, budget / 4 * 3);
+    RunAlternatives(Stage::kHard, start + budget / 4 * 3);
     CoverSites(Stage::kHardInRecovery, kEnd);
     RunAlternatives(Stage::kHard, kEnd);
   });
   result_.coverage = agenda_.coverage();
+  if (result_.ran_out_of_time)
+    result_.needed_budget = BudgetForMildShapes(*result_.coverage, runner_);
   return Conclude();
 }
 
@@ -46,13 +84,17 @@ SearchResult Search::TrySeeds(std::uint64_t first, std::uint64_t last) {
   AfterPlainRun([&](const RunRecord& plain) {
     std::uint64_t seed = first;
     while (RunSeed(seed, last, plain.candidates, runner_.limits().max_pause)) ++seed;
+    if (result_.ran_out_of_time) result_.needed_budget = BudgetForRuns(last - seed + 1, runner_);
   });
   return Conclude();
 }
 
 SearchResult Search::Replay(const std::vector<Fault>& faults) {
   try {
-    const Trial trial = runner_.RunWith(faults, "replaying");
+    const bool is_ci = runner_.limits().is_ci;
+    if (is_ci) runner_.RunWith({}, "running without faults");
+    Trial trial = runner_.RunWith(faults, "replaying");
+    if (is_ci) trial = give_ups_.Judge(std::move(trial));
     Count(trial);
     if (trial.failed()) {
       result_.failures.push_back(
@@ -67,12 +109,15 @@ SearchResult Search::Replay(const std::vector<Fault>& faults) {
 void Search::AfterPlainRun(const std::function<void(const RunRecord&)>& search) {
   try {
     Trial plain = runner_.RunWith({}, "running without faults");
+    if (runner_.limits().is_ci && runner_.has_one_etcd_address())
+      plain = runner_.RunWith({}, "running without faults behind a load balancer");
     if (!plain.end.ExitedWith(0)) {
       result_.failures.push_back({.trial = std::move(plain)});
       return;
     }
     Observe(plain.run);
     search(plain.run);
+    if (Selects(FaultKind::kStale)) result_.fresh_reads = FreshReadsOf(plain.run, runner_.sites());
     findings_.Diagnose(/*with_unhandled_errors=*/true);
   } catch (const Interrupted&) {
     result_.was_interrupted = true;
@@ -99,7 +144,7 @@ void Search::CoverSites(Stage stage, std::chrono::milliseconds until) {
                                       std::to_string(coverage.total()) + ": " + Describe(fault));
     entry->RecordAttempt(trial.run);
     if (!trial.failed() && !IsHard(fault.kind)) AddRecoverySites(trial.run);
-    Judge(std::move(trial), 0);
+    entry->gave_up = Judge(std::move(trial), 0);
   }
 }
 
@@ -111,6 +156,7 @@ void Search::AddRecoverySites(const RunRecord& run) {
     Judge(runner_.RunWith(run.Faults(), "repeating a run that made new calls"), 0);
   }
   agenda_.AddSitesOf(run);
+  if (!findings_.HasWrongResult()) agenda_.AddReusedSitesOf(run, runner_.plain_runs().front());
 }
 
 bool Search::RunSeed(std::uint64_t seed, std::uint64_t last, FaultCounts candidates,
@@ -140,9 +186,13 @@ bool Search::MayContinue() {
   return !result_.ran_out_of_time && !runner_.failure_without_faults();
 }
 
+bool Search::Selects(FaultKind family) const {
+  return std::ranges::count(kinds_, family, testing::internal::FamilyOf) > 0;
+}
+
 void Search::Observe(const RunRecord& run) {
   result_.saw_calls = result_.saw_calls || !run.calls.empty();
-  if (std::ranges::count(kinds_, FaultKind::kPause, testing::internal::FamilyOf) == 0) return;
+  if (!Selects(FaultKind::kPause)) return;
   for (const testing::internal::LongLease& lease : run.long_leases) {
     // The seeds of a sweep also spare leases that its other runs wait for.
     if (lease.time_left > runner_.limits().max_pause)
@@ -155,17 +205,21 @@ void Search::Count(const Trial& trial) {
   const std::vector<Fault> faults = trial.run.Faults();
   for (const Fault& fault : faults) ++result_.injected[fault.kind];
   if (trial.failed()) return;
-  ++(trial.end.ExitedWith(kGaveUp) ? result_.gave_up
-     : faults.empty()              ? result_.without_faults
-                                   : result_.passed);
+  ++(trial.gave_up() ? result_.gave_up : faults.empty() ? result_.without_faults : result_.passed);
+  if (trial.gave_up() && !faults.empty())
+    result_.gave_up_at.push_back(
+        trial.stopped_at.value_or(runner_.sites().AimedFaults(trial.run).back()));
 }
 
-void Search::Judge(Trial trial, std::uint64_t seed) {
+bool Search::Judge(Trial trial, std::uint64_t seed) {
+  give_ups_.Learn(trial);
+  if (runner_.limits().is_ci) trial = give_ups_.Judge(std::move(trial));
   Count(trial);
-  if (!trial.failed() || trial.run.Faults().empty()) return;
+  if (!trial.failed() || trial.run.Faults().empty()) return trial.gave_up();
   findings_.Add(std::move(trial), seed);
   // A test suite may have so many unhandled errors that their confirmation would use up the budget.
   findings_.Diagnose(/*with_unhandled_errors=*/false);
+  return false;
 }
 
 SearchResult Search::Conclude() {
@@ -173,10 +227,15 @@ SearchResult Search::Conclude() {
     std::chrono::seconds& longest = result_.long_leases[runner_.sites().PatternOf(key)];
     longest = std::max(longest, time_left);
   }
+  result_.is_ci = runner_.limits().is_ci;
+  result_.ci_would_balance = !result_.is_ci && runner_.has_one_etcd_address();
+  for (Failure& failure : result_.failures)
+    failure.looks_given_up = !result_.is_ci && give_ups_.LooksGivenUp(failure.trial);
+  const bool is_incomplete = result_.was_interrupted || (result_.is_ci && result_.needed_budget);
   if (!result_.failures.empty()) {
     const bool has_faults = !result_.failures.front().faults.empty();
     result_.verdict = has_faults ? Verdict::kFailed : Verdict::kFailsWithoutFaults;
-  } else if (result_.passed > 0 && !result_.was_interrupted) {
+  } else if (result_.passed > 0 && !is_incomplete) {
     result_.verdict = Verdict::kPassed;
   }
   return std::move(result_);

@@ -25,6 +25,13 @@ struct SearchResult {
   std::optional<Coverage> coverage;  // only of a sweep
   // The leases that were too long for a pause, by the pattern of their key.
   std::map<std::string, std::chrono::seconds> long_leases;
+  std::vector<Fault> gave_up_at;  // one for each run that gave up after a fault
+  // The sites whose serializable reads always reached a member that had seen every write.
+  std::vector<std::string> fresh_reads;
+  bool ci_would_balance = false;  // --ci is off, and would let connections reach other members
+  // Set if the time ran out before the runs that --ci requires.
+  std::optional<std::chrono::minutes> needed_budget;
+  bool is_ci = false;
   bool saw_calls = false;
   bool is_flaky = false;  // Runs without faults have both passed and failed.
   bool ran_out_of_time = false;
@@ -56,13 +63,16 @@ class Search {
   bool MayContinue();
   void Observe(const RunRecord& run);
   void Count(const Trial& trial);
-  void Judge(Trial trial, std::uint64_t seed);
+  // Returns true if the program has given up.
+  bool Judge(Trial trial, std::uint64_t seed);
+  bool Selects(FaultKind family) const;
   SearchResult Conclude();
 
   const std::vector<FaultKind> kinds_;
   Runner runner_;
   Agenda agenda_{runner_.sites(), kinds_};
-  Findings findings_{runner_};
+  GiveUps give_ups_{runner_};
+  Findings findings_{runner_, give_ups_};
   std::map<std::string, std::chrono::seconds> long_leases_;  // by key
   SearchResult result_;
 };

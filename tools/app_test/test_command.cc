@@ -1,11 +1,13 @@
 // quorate test: runs a program under the faults that the manual allows.
 #include <algorithm>
+#include <filesystem>
 #include <iostream>
 #include <memory>
 #include <stdexcept>
 
 #include "client/common/address.h"
 #include "client/testing/faults/replay.h"
+#include "tools/app_test/failure_files.h"
 #include "tools/app_test/verdict_report.h"
 #include "tools/common/command.h"
 #include "tools/common/output.h"
@@ -35,6 +37,7 @@ struct TestArguments {
   std::string http_address;
   std::string etcd_address;
   bool is_restartable = false;
+  bool is_ci = false;
 
   std::vector<std::string> ForReplay() const {
     std::vector<std::string> words;
@@ -48,6 +51,7 @@ struct TestArguments {
     add("--http-addr", http_address);
     add("--etcd-addr", etcd_address);
     if (is_restartable) words.emplace_back("--restartable");
+    if (is_ci) words.emplace_back("--ci");
     words.emplace_back("--");
     words.insert(words.end(), command.begin(), command.end());
     return words;
@@ -150,7 +154,7 @@ bool NamesFamily(const TestArguments& arguments, FaultKind family) {
 SearchLimits ChooseLimits(const TestArguments& arguments) {
   const auto budget = std::chrono::ceil<milliseconds>(
       *ParseDuration(arguments.budget.empty() ? kDefaultBudget : arguments.budget));
-  SearchLimits limits;
+  SearchLimits limits{.is_ci = arguments.is_ci};
   if (arguments.seeds.empty() || !arguments.budget.empty()) limits.budget = budget;
   if (arguments.seeds.empty() || NamesFamily(arguments, FaultKind::kPause)) {
     limits.max_pause = std::max(limits.max_pause, budget / kPausesPerBudget);
@@ -165,7 +169,7 @@ SearchLimits ChooseLimits(const TestArguments& arguments) {
 }
 
 SearchResult RunSearch(const Settings& settings, Interrupt& interrupt,
-                       const TestArguments& arguments) {
+                       const TestArguments& arguments, const std::string& output_directory) {
   constexpr std::size_t kProgressColumns = 79;  // A line that wraps cannot be updated in place.
   const TrialOptions options{.command = arguments.command,
                              .setup = arguments.setup,
@@ -175,6 +179,7 @@ SearchResult RunSearch(const Settings& settings, Interrupt& interrupt,
                              .client_port = ParseLoopbackPort(arguments.client_address).value_or(0),
                              .http_port = ParseLoopbackPort(arguments.http_address).value_or(0),
                              .etcd_port = ParseLoopbackPort(arguments.etcd_address).value_or(0),
+                             .output_directory = output_directory,
                              .cancelled = [&interrupt] { return interrupt.raised(); }};
   const auto elapsed = [started = std::chrono::steady_clock::now()] {
     return std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - started);
@@ -198,7 +203,11 @@ ExitCode TestProgram(const Settings& settings, Interrupt& interrupt,
                      const TestArguments& arguments) {
   interrupt.SetHandler([] {});  // The run in progress ends its processes first.
   try {
-    const SearchResult result = RunSearch(settings, interrupt, arguments);
+    const auto outputs = ScratchDirectory::Create("quorate-outputs");
+    if (!outputs) throw std::runtime_error(outputs.error());
+    SearchResult result = RunSearch(settings, interrupt, arguments, (*outputs)->path());
+    if (!SaveFailures(result.failures, std::filesystem::path((*outputs)->path()).parent_path()))
+      PrintError("cannot save the whole trace and output of each failure");
     if (settings.json) {
       PrintJson(VerdictToJson(result, arguments.ForReplay()));
     } else {
@@ -230,6 +239,10 @@ Command AddTest(Syntax app) {
                   app_test::kDefaultBudget + ", or no limit with --seeds)")
       .Duration(std::chrono::seconds(1), kLongest)
       .HiddenWhileEmpty();
+  test.Flag("--ci", arguments->is_ci,
+            "For test suites: a test that ends with an injected error has only given up, each site "
+            "needs its mild shapes, and a single etcd address acts as a load balancer")
+      .NotInConfig();
   test.Flag("--restartable", arguments->is_restartable,
             "Also kill the program after a write, and start it again on the same data")
       .NotInConfig();
@@ -275,11 +288,12 @@ Command AddTest(Syntax app) {
       "QUORATE_ENDPOINTS, QUORATE_HTTP, QUORATE_HTTP_ENDPOINTS and ETCDCTL_ENDPOINTS.\n"
       "The program must check its own results,\n"
       "and exit with 0 if they are right, or with 75 if it gave up after a permitted error.\n"
+      "The whole trace and output of each failure are saved under $TMPDIR.\n"
       "Exit codes: 0 passed, 1 failed, 2 the test cannot run, 3 fails even without faults,\n"
-      "4 inconclusive, because no run passed with a fault.\n"
+      "4 inconclusive, because no run passed with a fault, or --ci needs a larger budget.\n"
       "Examples:\n"
       "  quorate test -- ./shop_test\n"
-      "  quorate test --etcd-addr 127.0.0.1:2379 --budget 30m -- go test -count=1 ./...\n"
+      "  quorate test --ci --etcd-addr 127.0.0.1:2379 --budget 30m -- go test -count=1 ./...\n"
       "  quorate test --restartable -- ./controller --once\n"
       "  quorate test --seeds 200 --setup 'quorate import stock.csv' -- python3 test_shop.py\n"
       "  quorate test --faults stale,pause --json -- ./deploy.sh");

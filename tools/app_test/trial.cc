@@ -37,7 +37,7 @@ Trial RunTrial(const TrialOptions& options, const FaultPlan& plan) {
     endpoints->Close();
   };
   const std::unique_ptr<EtcdEndpoints, decltype(close)> closes_before_the_cluster(&etcd, close);
-  etcd.Open(injector);
+  etcd.Open(injector, plan.balances_connections);
   // etcdctl rejects --endpoints while its variable is set.
   programs.emplace(std::map<std::string, std::string>{
       {"QUORATE_ENDPOINTS", cluster->endpoint(1)},
@@ -60,8 +60,19 @@ Trial RunTrial(const TrialOptions& options, const FaultPlan& plan) {
   };
   injector.Start(plan, options.is_restartable ? crash : nullptr,
                  options.may_crash_workers ? find_worker : nullptr);
-  ProgramEnd end = programs->Run(options.command, must_stop);
-  return {std::move(end), injector.Record()};
+  Trial trial;
+  etcd.ForgetUse();
+  trial.end = programs->Run(options.command, [&](std::chrono::nanoseconds elapsed) {
+    trial.own_time = elapsed - injector.HeldTime();
+    if (must_stop(elapsed)) return true;
+    trial.is_cut_short = plan.patience && trial.own_time >= *plan.patience;
+    return trial.is_cut_short;
+  });
+  trial.run = injector.Record();
+  trial.etcd_addresses = etcd.CountUsed();
+  if (!trial.end.ExitedWith(0) && !options.output_directory.empty())
+    trial.end.output_file = programs->KeepOutput(options.output_directory);
+  return trial;
 }
 
 }  // namespace quorate::tools::app_test

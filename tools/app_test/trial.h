@@ -3,18 +3,21 @@
 //   test_command.cc     the command and its flags
 //   search.h            chooses the runs, and reaches the verdict
 //   agenda.h            the order of sites and faults, and the coverage
+//   budget.h            the budget that an unfinished search needs
+//   give_ups.h          tells a test that gave up from one that failed (sequel.h reads its trace)
 //   findings.h          groups the failures (symptoms.h compares their output)
 //   diagnosis.h         shrinks and confirms a failure
 //   runner.h            the runs and the time of one search
 //   trial.h             this file: one run of the program against a new node
 //   program.h           the program's processes (process_tree.h finds them)
-//   verdict_report.h    the output
+//   verdict_report.h    the output (failure_files.h saves the rest of each failure)
 //   etcd/               the relays of the etcd port, which etcd_endpoints.h starts: grpc_relay.h
 //                       (with http2_peer.h) and etcd_json_relay.h. Both use etcd_calls.h
 #pragma once
 
 #include <chrono>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,6 +26,7 @@
 
 namespace quorate::tools::app_test {
 
+using testing::internal::CallRecord;
 using testing::internal::Fault;
 using testing::internal::FaultCounts;
 using testing::internal::FaultKind;
@@ -42,14 +46,20 @@ struct TrialOptions {
   std::uint16_t client_port = 0;
   std::uint16_t http_port = 0;
   std::uint16_t etcd_port = 0;
+  std::string output_directory{};  // keeps the output of a run that fails
   std::function<bool()> cancelled = [] { return false; };
 };
 
 struct Trial {
   ProgramEnd end;
   RunRecord run;
+  std::chrono::nanoseconds own_time{0};  // without the waits of faults
+  bool is_cut_short = false;             // by FaultPlan::patience, so its hang is only suspected
+  int etcd_addresses = 0;                // that the program has connected to
+  std::optional<Fault> stopped_at{};     // set by GiveUps
 
-  bool failed() const { return !end.ExitedWith(0) && !end.ExitedWith(kGaveUp); }
+  bool gave_up() const { return stopped_at || end.ExitedWith(kGaveUp); }
+  bool failed() const { return !end.ExitedWith(0) && !gave_up(); }
 };
 
 // Throws std::runtime_error if a port is in use, the node does not start, or the setup fails.

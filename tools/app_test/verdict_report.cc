@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <map>
+#include <set>
 #include <span>
 #include <sstream>
 
@@ -15,7 +16,6 @@
 namespace quorate::tools::app_test {
 namespace {
 
-using testing::internal::CallRecord;
 using testing::internal::Counted;
 using testing::internal::RunReport;
 using testing::internal::TextOf;
@@ -42,6 +42,13 @@ std::string FormatOutput(const ProgramEnd& end) {
   std::istringstream lines(end.output);
   for (std::string line; std::getline(lines, line);) text += "  " + Escape(line) + "\n";
   return text;
+}
+
+std::string FormatFiles(const Failure& failure) {
+  std::string text;
+  if (!failure.trace_file.empty()) text += "Whole trace:  " + Escape(failure.trace_file) + "\n";
+  if (!failure.output_file.empty()) text += "Whole output: " + Escape(failure.output_file) + "\n";
+  return text.empty() ? "" : "\n" + text;
 }
 
 std::string FormatList(const std::string& title, std::span<const std::string> items) {
@@ -71,7 +78,8 @@ std::string FormatConfirmation(const Failure& failure) {
 
 std::string FormatFailure(const Failure& failure, bool is_flaky,
                           const std::vector<std::string>& arguments) {
-  const std::string run = "\n\n" + FormatRun(failure.trial.run) + FormatOutput(failure.trial.end);
+  const std::string run = "\n\n" + FormatRun(failure.trial.run) + FormatOutput(failure.trial.end) +
+                          FormatFiles(failure);
   if (failure.faults.empty()) {
     return (is_flaky ? "FAILS WITHOUT FAULTS in some runs: the program is FLAKY"
                      : "FAILS WITHOUT FAULTS") +
@@ -95,21 +103,80 @@ std::string FormatFailure(const Failure& failure, bool is_flaky,
   return text + FormatList("The program fails alike with", std::span(failure.causes).subspan(1));
 }
 
+// Such as "3 slow, 1 late".
+std::string FormatKinds(const FaultCounts& counts) {
+  std::string text;
+  for (const FaultKind kind : counts.NonZero()) {
+    text.append(text.empty() ? "" : ", ").append(std::to_string(counts[kind]));
+    text.append(" ").append(TextOf(kind).name);
+  }
+  return text;
+}
+
 std::string NameOfSite(const Fault& fault) {
   if (!fault.site) return "";
   return fault.site->operation + (fault.site->key.empty() ? "" : " ") + Escape(fault.site->key);
 }
 
 // Returns one line for each site.
-std::vector<std::string> ListBySite(const std::vector<Fault>& faults) {
+std::vector<std::string> ListBySite(const std::vector<UntriedFault>& faults) {
   std::vector<std::string> lines;
   std::map<std::string, std::size_t> line_of_site;
-  for (const Fault& fault : faults) {
-    const auto [site, is_new] = line_of_site.emplace(NameOfSite(fault), lines.size());
+  for (const auto& [fault, after] : faults) {
+    const auto [site, is_new] = line_of_site.emplace(
+        NameOfSite(fault) + (after ? ", after " + Describe(*after) : ""), lines.size());
     if (is_new) lines.push_back(site->first);
     lines[site->second].append(is_new ? ": " : ", ").append(TextOf(fault.kind).name);
   }
   return lines;
+}
+
+std::map<std::string, FaultCounts> GiveUpsBySite(const SearchResult& result) {
+  std::map<std::string, FaultCounts> sites;
+  for (const Fault& fault : result.gave_up_at) ++sites[NameOfSite(fault)][FamilyOf(fault.kind)];
+  return sites;
+}
+
+std::string FormatGiveUps(const SearchResult& result) {
+  std::vector<std::string> lines;
+  for (const auto& [site, runs] : GiveUpsBySite(result))
+    lines.push_back(site + ": " + FormatKinds(runs));
+  return FormatList("Runs that gave up, and checked nothing", lines);
+}
+
+std::string FormatFreshReads(const SearchResult& result) {
+  if (result.fresh_reads.empty()) return "";
+  std::vector<std::string> sites;
+  sites.reserve(result.fresh_reads.size());
+  for (const std::string& site : result.fresh_reads) sites.push_back(Escape(site));
+  return FormatList("Untested with stale, because the member that answered had seen every write",
+                    sites) +
+         (result.ci_would_balance
+              ? "With --ci, a new connection may reach another member, as behind a load balancer.\n"
+              : "Only a read that reaches another member than the write can be stale.\n");
+}
+
+std::string FormatEarlyEnd(const SearchResult& result) {
+  if (result.was_interrupted) return "The search was interrupted.\n";
+  if (!result.ran_out_of_time) return "";
+  if (!result.needed_budget) return "The search ran out of time. Raise --budget to finish it.\n";
+  const std::string text = result.coverage
+                               ? "The search ran out of time before each site had its mild shapes. "
+                               : "The search ran out of time before its last seed. ";
+  if (*result.needed_budget <= std::chrono::hours(1))
+    return text + "--budget " + FormatDuration(*result.needed_budget) + " should suffice.\n";
+  return text + "That may take " + FormatDuration(*result.needed_budget) +
+         ": use --budget 1h, with a part of the tests or of the --faults at a time.\n";
+}
+
+std::string FormatEffectOfCi(const SearchResult& result) {
+  if (result.verdict == Verdict::kPassed && result.needed_budget)
+    return "With --ci, this result would be inconclusive.\n";
+  const auto count = std::ranges::count_if(result.failures, &Failure::looks_given_up);
+  if (count == 0) return "";
+  return "In " + Counted(static_cast<std::uint64_t>(count), "failure") +
+         ", the program seems to stop at the injected error. With --ci, such a run has only given "
+         "up.\n";
 }
 
 std::string FormatOmitted(const Coverage& coverage) {
@@ -141,9 +208,14 @@ std::string FormatCoverage(const SearchResult& result) {
   if (result.coverage && result.coverage->total() > 0) {
     const Coverage& coverage = *result.coverage;
     text =
-        "Coverage: " + std::to_string(coverage.tried) + " of " +
-        Counted(coverage.total() + result.long_leases.size(), "fault shape") + " at " +
-        Counted(coverage.sites, "call site") + ".\n" +
+        "Coverage: " + std::to_string(coverage.tried - coverage.gave_up) + " of " +
+        Counted(coverage.total() + result.long_leases.size() + result.fresh_reads.size(),
+                "fault shape") +
+        " at " + Counted(coverage.sites, "call site") +
+        (coverage.gave_up == 0
+             ? ""
+             : ", and " + std::to_string(coverage.gave_up) + " more that gave up") +
+        ".\n" +
         FormatList("Not tried, because the search ended first", ListBySite(coverage.not_started)) +
         FormatList("Not tried, because the call did not recur", ListBySite(coverage.not_reached)) +
         FormatOmitted(coverage);
@@ -159,24 +231,17 @@ std::string FormatCoverage(const SearchResult& result) {
             std::to_string(kPausesPerBudget) +
             " times their length.\n--faults revoked ends them early instead.\n";
   }
-  if (result.was_interrupted) return text + "The search was interrupted.\n";
-  return result.ran_out_of_time
-             ? text + "The search ran out of time. Raise --budget to finish it.\n"
-             : text;
+  return text + FormatFreshReads(result) + FormatGiveUps(result) + FormatEarlyEnd(result) +
+         FormatEffectOfCi(result);
 }
 
 std::string FormatCounts(const SearchResult& result) {
-  const FaultCounts injected = ByFamily(result.injected);
-  std::string faults;
-  for (const FaultKind kind : injected.NonZero()) {
-    faults.append(faults.empty() ? "Faults: " : ", ").append(std::to_string(injected[kind]));
-    faults.append(" ").append(TextOf(kind).name);
-  }
+  const std::string faults = FormatKinds(ByFamily(result.injected));
   std::string text = Counted(result.passed, "run") + " passed with faults";
   if (result.gave_up > 0) text += ", " + std::to_string(result.gave_up) + " gave up";
   if (result.without_faults > 0)
     text += ", " + std::to_string(result.without_faults) + " had no fault";
-  return text + ".\n" + faults + (faults.empty() ? "" : ".\n");
+  return text + ".\n" + (faults.empty() ? "" : "Faults: " + faults + ".\n");
 }
 
 std::string ExplainInconclusive(const SearchResult& result) {
@@ -220,6 +285,9 @@ Json FailureToJson(const Failure& failure, const std::vector<std::string>& argum
   json["replay"] = failure.faults.empty() ? Json() : Json(ReplayCommand(failure, arguments));
   json["unhandled_error"] = failure.is_unhandled_error;
   json["sites"] = failure.causes;
+  json["looks_given_up"] = failure.looks_given_up;
+  json["trace_file"] = failure.trace_file.empty() ? Json() : Json(Escape(failure.trace_file));
+  json["output_file"] = failure.output_file.empty() ? Json() : Json(Escape(failure.output_file));
   return json;
 }
 
@@ -231,10 +299,16 @@ Json CoverageToJson(const SearchResult& result) {
     left.push_back({{"fault", TextOf(FamilyOf(kind)).name}, {"site", site}, {"reason", reason}});
     if (FamilyOf(kind) != kind) left.back()["shape"] = TextOf(kind).name;
   };
-  for (const Fault& fault : coverage.not_started) {
-    add(fault.kind, NameOfSite(fault), result.ran_out_of_time ? "budget" : "stopped");
-  }
-  for (const Fault& fault : coverage.not_reached) add(fault.kind, NameOfSite(fault), "not_reached");
+  const auto add_each = [&](const std::vector<UntriedFault>& faults, const char* reason) {
+    for (const auto& [fault, after] : faults) {
+      add(fault.kind, NameOfSite(fault), reason);
+      if (after) left.back()["after"] = Describe(*after);
+    }
+  };
+  add_each(coverage.not_started, result.ran_out_of_time ? "budget" : "stopped");
+  add_each(coverage.not_reached, "not_reached");
+  for (const std::string& site : result.fresh_reads)
+    add(FaultKind::kStale, Escape(site), "one_member");
   for (const auto& [key, time] : result.long_leases)
     add(FaultKind::kPause, Escape(key), "long_lease");
   return {{"sites", coverage.sites},
@@ -243,9 +317,11 @@ Json CoverageToJson(const SearchResult& result) {
           {"left", left}};
 }
 
-}  // namespace
+bool IsUnfinished(const SearchResult& result) {
+  return result.ran_out_of_time || result.was_interrupted;
+}
 
-std::string FormatVerdict(const SearchResult& result, const std::vector<std::string>& arguments) {
+std::string FormatResult(const SearchResult& result, const std::vector<std::string>& arguments) {
   const std::string coverage = FormatCoverage(result);
   if (result.verdict == Verdict::kPassed) return "PASSED: " + FormatCounts(result) + coverage;
   if (result.failures.empty()) return "INCONCLUSIVE: " + ExplainInconclusive(result) + coverage;
@@ -256,6 +332,16 @@ std::string FormatVerdict(const SearchResult& result, const std::vector<std::str
   }
   if (result.verdict == Verdict::kFailsWithoutFaults || coverage.empty()) return text;
   return text + "\n" + Counted(result.failures.size(), "distinct failure") + ".\n" + coverage;
+}
+
+}  // namespace
+
+std::string FormatVerdict(const SearchResult& result, const std::vector<std::string>& arguments) {
+  std::string text = FormatResult(result, arguments);
+  if (!IsUnfinished(result)) return text;
+  const std::size_t line_end = text.find('\n');
+  return text.insert(line_end, text[line_end - 1] == '.' ? " The search is unfinished."
+                                                         : ". The search is unfinished.");
 }
 
 Json VerdictToJson(const SearchResult& result, const std::vector<std::string>& arguments) {
@@ -272,7 +358,15 @@ Json VerdictToJson(const SearchResult& result, const std::vector<std::string>& a
             {"flaky", result.is_flaky},
             {"coverage", CoverageToJson(result)},
             {"omitted_faults", Json::array()},
-            {"untested_leases", Json::array()}};
+            {"untested_leases", Json::array()},
+            {"untested_reads", Json::array()},
+            {"gave_up", Json::array()},
+            {"unfinished", IsUnfinished(result)},
+            {"needed_budget",
+             result.needed_budget ? Json(FormatDuration(*result.needed_budget)) : Json()}};
+  for (const std::string& site : result.fresh_reads) json["untested_reads"].push_back(Escape(site));
+  for (const auto& [site, runs] : GiveUpsBySite(result))
+    json["gave_up"].push_back({{"site", site}, {"faults", CountsToJson(runs)}});
   const Coverage coverage = result.coverage.value_or(Coverage());
   for (const auto& [kind, flag] : coverage.omitted)
     json["omitted_faults"].push_back({{"name", TextOf(kind).name}, {"flag", flag}});

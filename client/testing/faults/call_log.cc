@@ -36,7 +36,11 @@ std::vector<Fault> RunRecord::Faults() const {
 }
 
 RunRecord CallLog::Record() const {
-  RunRecord run{.calls = {}, .candidates = candidates_, .long_leases = long_leases_};
+  RunRecord run{.calls = {},
+                .candidates = candidates_,
+                .long_leases = long_leases_,
+                .longest_lease = longest_lease_,
+                .length = Elapsed()};
   for (const std::shared_ptr<CallRecord>& call : calls_) run.calls.push_back(*call);
   return run;
 }
@@ -78,6 +82,10 @@ bool CallLog::Offer(CallRecord& call, Candidate candidate, bool to_seeds) {
   if (call.fault || !chosen) return false;
   call.fault = std::move(chosen);
   return true;
+}
+
+void CallLog::AddShortLease(Clock::duration time_left) {
+  longest_lease_ = std::max(longest_lease_, time_left);
 }
 
 void CallLog::AddLongLease(const std::string& key, Clock::duration time_left) {

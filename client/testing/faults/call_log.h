@@ -24,6 +24,8 @@ struct RunRecord {
   std::vector<CallRecord> calls;  // the latest ones, and all that had a fault
   FaultCounts candidates;         // for seeds
   std::vector<LongLease> long_leases{};
+  Clock::duration longest_lease{};  // of those that could have a pause
+  Clock::duration length{};
 
   std::vector<Fault> Faults() const;
 };
@@ -44,6 +46,7 @@ class CallLog {
   // Returns true if the call gets this fault. Each call gets at most one. Seeds draw from fewer
   // candidates than sites have, so that a seed keeps its meaning across releases.
   bool Offer(CallRecord& call, Candidate candidate, bool to_seeds = true);
+  void AddShortLease(Clock::duration time_left);
   void AddLongLease(const std::string& key, Clock::duration time_left);
 
  private:
@@ -54,6 +57,7 @@ class CallLog {
   FaultCounts candidates_;
   std::deque<std::shared_ptr<CallRecord>> calls_;
   std::vector<LongLease> long_leases_;
+  Clock::duration longest_lease_{};
 };
 
 }  // namespace quorate::testing::internal

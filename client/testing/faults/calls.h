@@ -120,6 +120,7 @@ struct CallRecord {
   std::uint32_t hash = 0;    // as in Fault::call
   bool claims_keys = false;  // these two are as in WriteCall
   std::chrono::microseconds timeout{0};
+  bool is_weak = false;  // as in ReadCall
 
   // What became of the call.
   bool was_held = false;

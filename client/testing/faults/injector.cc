@@ -241,6 +241,7 @@ void Injector::OfferPauses(const WriteCall& write, const std::vector<Holder>& ho
   for (std::uint32_t number = 0; number < holders.size(); ++number) {
     const Holder& holder = holders[number];
     if (holder.time_left <= log_.plan().max_pause) {
+      log_.AddShortLease(holder.time_left);
       offer(FaultKind::kPause, number);
       offer(FaultKind::kPauseLong, number);
     } else {
@@ -342,6 +343,7 @@ std::optional<PastState> Injector::BeginRead(const ReadCall& read, int endpoint,
   std::unique_lock lock(mutex_);
   call = Add(CallKind::kRead, read.text, /*is_minor=*/false);
   call.record->timeout = read.timeout;
+  call.record->is_weak = read.is_weak;
   if (read.min_index != 0) call.record->text.facts.position = read.min_index;
   Offer({FaultKind::kFailedRead, FaultKind::kSlow}, call);
   Offer(HardShapesFor(read), call);

@@ -1,6 +1,7 @@
 #include "client/testing/faults/notation.h"
 
 #include <algorithm>
+#include <cctype>
 
 namespace quorate::testing::internal {
 namespace {
@@ -23,6 +24,18 @@ bool IsPlainKey(std::string_view key) {
   return !key.empty() && key.find("...") == std::string_view::npos &&
          key.find_first_of("'\\,*=@()[]{}") == std::string_view::npos &&
          std::ranges::all_of(key, [](char c) { return c > ' ' && c <= '~'; });
+}
+
+// The length of the quoted text, the word or the single other byte at the start.
+std::size_t SizeOfFirstWord(std::string_view text) {
+  const auto is_in_word = [](char c) { return std::isalnum(static_cast<unsigned char>(c)) != 0; };
+  std::size_t size = 1;
+  if (text.front() == '\'') {
+    while (size < text.size() && text[size] != '\'') size += text[size] == '\\' ? 2 : 1;
+    return std::min(size + 1, text.size());
+  }
+  while (is_in_word(text.front()) && size < text.size() && is_in_word(text[size])) ++size;
+  return size;
 }
 
 }  // namespace
@@ -153,6 +166,17 @@ std::string ShowChange(std::string_view key, bool is_deleted, std::string_view v
                        std::uint64_t index) {
   return is_deleted ? "del " + ShowItem(key, std::nullopt, index)
                     : "put " + ShowItem(key, value, index);
+}
+
+std::vector<std::string> WordsWithoutNumbers(std::string_view text) {
+  const auto is_letter = [](char c) { return std::isalpha(static_cast<unsigned char>(c)) != 0; };
+  std::vector<std::string> words;
+  while (!text.empty()) {
+    const std::string_view word = text.substr(0, SizeOfFirstWord(text));
+    if (word.front() == '\'' || std::ranges::all_of(word, is_letter)) words.emplace_back(word);
+    text.remove_prefix(word.size());
+  }
+  return words;
 }
 
 CallText StartOfWatch(CallText watch) {

@@ -111,6 +111,10 @@ class ChangeList {
 std::string ShowChange(std::string_view key, bool is_deleted, std::string_view value,
                        std::uint64_t index);
 
+// Splits a text of this notation, for a comparison between runs. A quoted key or value is one word,
+// with its quotes. The other words are left out if they have a digit, as indexes and IDs do.
+std::vector<std::string> WordsWithoutNumbers(std::string_view text);
+
 // The start of a watch, with its position. `watch` is the text of its messages.
 CallText StartOfWatch(CallText watch);
 

@@ -108,6 +108,13 @@ RunReport ReportOf(const RunRecord& run) {
   return report;
 }
 
+std::string FormatAllCalls(const RunRecord& run) {
+  RunReport report;
+  for (const CallRecord& call : run.calls) report.calls.push_back(&call);
+  if (!run.calls.empty()) report.omitted_calls = run.calls.back().number - run.calls.size();
+  return FormatCalls(report);
+}
+
 std::string FormatRun(const RunRecord& run) {
   // A seed injects dozens of faults, and a program usually stops soon after the one that matters.
   constexpr std::uint64_t kLastOfEachKind = 3;

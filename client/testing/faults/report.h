@@ -25,5 +25,7 @@ struct RunReport {
 RunReport ReportOf(const RunRecord& run);
 
 std::string FormatRun(const RunRecord& run);
+// Every recorded call, without explanations.
+std::string FormatAllCalls(const RunRecord& run);
 
 }  // namespace quorate::testing::internal

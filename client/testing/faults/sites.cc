@@ -109,7 +109,26 @@ Target TargetOf(const RunRecord& run, const std::vector<const CallRecord*>& call
   return target;
 }
 
+// A program recovers alike from all faults with the same cause. Returns null for the other faults.
+const char* CauseOfRecovery(FaultKind kind) {
+  using enum FaultKind;
+  if (kind == kLostReply || kind == kLate || kind == kOutage) return " after a lost reply";
+  if (kind == kLostRequest) return " after a lost request";
+  if (kind == kBrokenWatch || kind == kBrokenTwice) return " after a broken watch";
+  if (kind == kCompacted) return " after a compaction";
+  return kind == kPause || kind == kRevoked ? " after an expiry" : nullptr;
+}
+
+// The number of keep-alives, and of the pages of a native watch, depends only on timing.
+bool IsDeliberate(const CallRecord& call) {
+  return !call.candidates.empty() && (!call.is_minor || call.text.is_notable);
+}
+
 }  // namespace
+
+bool NeedsRecovery(FaultKind kind) {
+  return CauseOfRecovery(kind) != nullptr;
+}
 
 std::string Describe(const Fault& fault) {
   std::string text(TextOf(fault.kind).name);
@@ -148,6 +167,10 @@ std::string Sites::PatternOf(std::string_view key) const {
   return pattern;
 }
 
+std::string Sites::NameOf(const Site& site) const {
+  return site.key.empty() ? site.operation : site.operation + ' ' + PatternOf(site.key);
+}
+
 std::vector<Target> Sites::TakeNewTargets(const RunRecord& run) {
   std::vector<TargetName> names;
   std::map<TargetName, std::vector<const CallRecord*>> calls;
@@ -165,6 +188,67 @@ std::vector<Target> Sites::TakeNewTargets(const RunRecord& run) {
     const auto& [kind, holder, operation, pattern] = name;
     targets.push_back(TargetOf(run, calls[name], {kind, holder}, {operation, pattern}));
     targets.back().enabling = enabling;
+  }
+  return targets;
+}
+
+// If a site has more calls than usual, the first ones after the fault are taken for the recovery.
+// So is a read that directly follows the failed write of its key.
+std::vector<const CallRecord*> Sites::RecoveryCalls(const RunRecord& run, const CallRecord& failed,
+                                                    const RunRecord& plain) const {
+  // These two keep the search linear in the number of sites.
+  constexpr std::size_t kMaxSites = 8;
+  constexpr int kMaxCallsOfSite = 2;
+  std::map<std::string, int> extra;
+  for (const CallRecord& call : plain.calls) {
+    if (IsDeliberate(call)) --extra[NameOf(call.site)];
+  }
+  for (const CallRecord& call : run.calls) {
+    const auto site = IsDeliberate(call) ? extra.find(NameOf(call.site)) : extra.end();
+    if (site != extra.end()) ++site->second;
+  }
+  std::vector<const CallRecord*> calls;
+  std::map<std::string, int> taken;
+  for (const CallRecord* call = &failed + 1;
+       call != run.calls.data() + run.calls.size() && taken.size() < kMaxSites; ++call) {
+    if (!IsDeliberate(*call)) continue;
+    const std::string name = NameOf(call->site);
+    const bool checks_write = call == &failed + 1 && call->HasRead(failed.facts().written);
+    const int wanted = checks_write ? 1 : std::min(extra[name], kMaxCallsOfSite);
+    if (wanted > 0 && taken[name]++ < wanted) calls.push_back(call);
+  }
+  return calls;
+}
+
+// The mild shapes follow each failed site or lost lease. The hard ones cost seconds, so they follow
+// each cause only once, and leave out writes, whose retries the hard outages already fail.
+std::vector<Target> Sites::TakeRecoveryTargets(const RunRecord& run, const RunRecord& plain) {
+  const std::vector<Fault> enabling = AimedFaults(run);
+  if (enabling.size() != 1 || !NeedsRecovery(enabling.front().kind)) return {};
+  const CallRecord& failed =
+      *std::ranges::find_if(run.calls, [](const CallRecord& one) { return one.fault.has_value(); });
+  const std::string cause = CauseOfRecovery(enabling.front().kind);
+  const std::string origin =
+      cause + (failed.ended_key.empty() ? NameOf(failed.site) : PatternOf(failed.ended_key));
+  std::vector<TargetName> names;
+  std::map<TargetName, std::vector<const CallRecord*>> calls;
+  for (const CallRecord* call : RecoveryCalls(run, failed, plain)) {
+    for (const Candidate& candidate : call->candidates) {
+      if (IsHard(candidate.kind) && call->kind == CallKind::kWrite) continue;
+      const TargetName name{candidate.kind, candidate.holder,
+                            call->site.operation + (IsHard(candidate.kind) ? cause : origin),
+                            PatternOf(call->site.key)};
+      if (taken_.insert(name).second) names.push_back(name);
+      calls[name].push_back(call);
+    }
+  }
+  std::vector<Target> targets;
+  for (const TargetName& name : names) {
+    const auto& [kind, holder, operation, pattern] = name;
+    const Site site{calls[name].front()->site.operation, pattern};
+    targets.push_back(TargetOf(run, calls[name], {kind, holder}, site));
+    targets.back().enabling = enabling;
+    targets.back().is_reuse = true;
   }
   return targets;
 }

@@ -19,10 +19,14 @@ struct Target {
   std::vector<Fault> enabling{};  // the faults of the run in which the site appeared
   // A few substitutes for `fault`: later calls of the site, and other variants.
   std::vector<Fault> alternatives{};
+  bool is_reuse = false;  // The site is also used without the enabling faults.
 };
 
 // Such as "slow on Txn address/*".
 std::string Describe(const Fault& fault);
+
+// True for the mild faults that fail a write, break a watch or end a lease.
+bool NeedsRecovery(FaultKind kind);
 
 class Sites {
  public:
@@ -31,9 +35,14 @@ class Sites {
   void Learn(const RunRecord& run);
   // Replaces numbers and random words with asterisks.
   std::string PatternOf(std::string_view key) const;
+  // Such as "put orders/*".
+  std::string NameOf(const Site& site) const;
 
   // The targets of all kinds that no earlier call has returned, in the order of the run.
   std::vector<Target> TakeNewTargets(const RunRecord& run);
+  // The same for sites of `plain`, a run without faults, that the program uses again to recover
+  // from the only fault of `run`: a failed write, a broken watch or an expiry.
+  std::vector<Target> TakeRecoveryTargets(const RunRecord& run, const RunRecord& plain);
   // The faults of a run, each with a site, so that they can be replayed with other random keys.
   std::vector<Fault> AimedFaults(const RunRecord& run) const;
 
@@ -41,6 +50,8 @@ class Sites {
   using TargetName = std::tuple<FaultKind, std::uint32_t, std::string, std::string>;
 
   std::string PatternOfWord(std::string_view word) const;
+  std::vector<const CallRecord*> RecoveryCalls(const RunRecord& run, const CallRecord& failed,
+                                               const RunRecord& plain) const;
 
   std::unordered_map<std::string, int> runs_by_word_;
   std::set<TargetName> taken_;

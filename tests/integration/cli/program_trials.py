@@ -1,14 +1,18 @@
 """The base class of the tests that run `quorate test`."""
 
+import atexit
 import json
 import os
 import subprocess
+import tempfile
 import unittest
 from typing import Any
 
 from processes import BIN
 
-ENVIRONMENT = {**os.environ, "PATH": f"{BIN}:{os.environ['PATH']}"}
+SAVED_FAILURES = tempfile.TemporaryDirectory()
+atexit.register(SAVED_FAILURES.cleanup)
+ENVIRONMENT = {**os.environ, "PATH": f"{BIN}:{os.environ['PATH']}", "TMPDIR": SAVED_FAILURES.name}
 PASSED, FAILED, USAGE, FAILS_WITHOUT_FAULTS, INCONCLUSIVE = range(5)
 Verdict = dict[str, Any]
 

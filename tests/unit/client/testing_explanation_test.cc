@@ -283,6 +283,12 @@ TEST(TestingNotation, BytesCannotImitateTheNotation) {
   EXPECT_NE(ShowKey(std::string(900, 'x') + "1"), ShowKey(std::string(900, 'x') + "2"));
 }
 
+TEST(TestingNotation, WordsKeepValuesWholeAndLoseIndexes) {
+  EXPECT_EQ(WordsWithoutNumbers(ShowItem("job/a1", "it's 5", 7) + AtIndex(9)),
+            (std::vector<std::string>{"job", R"('it\'s 5')", "at", "index"}));
+  EXPECT_EQ(WordsWithoutNumbers("'open\\"), std::vector<std::string>{"'open\\"});
+}
+
 TEST(TestingJsonView, ReadsEscapesAndSurvivesTruncation) {
   const std::string text = R"( {"a": ["}\",", {"k": 1}], "k" : "\u00e9\ud83d\ude00\n\\"})";
   EXPECT_EQ(JsonView(text)["k"].Text(), "\xc3\xa9\xf0\x9f\x98\x80\n\\");

@@ -28,8 +28,9 @@ std::string EtcdEndpoints::CommaSeparated() const {
   return addresses;
 }
 
-void EtcdEndpoints::Open(testing::internal::Injector& injector) {
+void EtcdEndpoints::Open(testing::internal::Injector& injector, bool balances) {
   injector_ = &injector;
+  balances_ = balances;
   for (auto& relay : relays_) relay.Open();
 }
 
@@ -41,7 +42,9 @@ void EtcdEndpoints::Close() {
 // successive calls reach different nodes, and a replay reaches the same ones.
 void EtcdEndpoints::Serve(testing::internal::Link& link, int number) {
   constexpr std::chrono::milliseconds kHeadStart{50};
-  const int endpoint = kFirstEtcdEndpoint + number;
+  constexpr int kStride = 100;  // above all other endpoints. The last digit names the address.
+  const int endpoint = kFirstEtcdEndpoint + number + (balances_ ? kStride * link.number() : 0);
+  used_ |= 1U << static_cast<unsigned>(number);
   std::string received;
   if (link.BeginsWithTls(received)) return link.PassThrough(received);
   if (!received.starts_with("PRI")) {

@@ -1,8 +1,9 @@
 // Three relays before one etcd port, which imitate three nodes. A serializable read includes all
-// that its own node has reported, so a single endpoint could never be stale.
+// that its own node has reported, so a single endpoint can be stale only as a load balancer.
 #pragma once
 
 #include <atomic>
+#include <bit>
 #include <cstdint>
 #include <deque>
 #include <string>
@@ -21,15 +22,21 @@ class EtcdEndpoints {
 
   const std::string& first() const { return relays_.front().address(); }
   std::string CommaSeparated() const;
-  // `injector` must exist until Close().
-  void Open(testing::internal::Injector& injector);
+  // `injector` must exist until Close(). With `balances`, each connection reaches a node of its
+  // own.
+  void Open(testing::internal::Injector& injector, bool balances);
   void Close();
+  // How many of the addresses have had a connection since ForgetUse().
+  int CountUsed() const { return std::popcount(used_.load()); }
+  void ForgetUse() { used_ = 0; }
 
  private:
   void Serve(testing::internal::Link& link, int number);
 
   const testing::internal::ReservedPort target_;
   testing::internal::Injector* injector_ = nullptr;
+  bool balances_ = false;
+  std::atomic<unsigned> used_ = 0;  // a bit for each address
   std::atomic<int> calls_ = 0;
   std::deque<testing::internal::Relay> relays_;
 };

@@ -1,0 +1,19 @@
+// Estimates the budget that a search needs, after it has run out of time.
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <optional>
+
+#include "tools/app_test/agenda.h"
+#include "tools/app_test/runner.h"
+
+namespace quorate::tools::app_test {
+
+// Returns nullopt if each site has had its mild shapes.
+std::optional<std::chrono::minutes> BudgetForMildShapes(const Coverage& coverage,
+                                                        const Runner& runner);
+// For this many more runs.
+std::chrono::minutes BudgetForRuns(std::uint64_t runs, const Runner& runner);
+
+}  // namespace quorate::tools::app_test

@@ -1,0 +1,151 @@
+#include "tools/app_test/give_ups.h"
+
+#include <algorithm>
+#include <optional>
+#include <utility>
+
+#include "client/testing/faults/replay.h"
+#include "tools/app_test/sequel.h"
+
+namespace quorate::tools::app_test {
+namespace {
+
+// A shell or a test runner reports the crash of its child as 128 plus the signal.
+bool IsExitOfFailedTest(const ProgramEnd& end) {
+  constexpr int kSignalBase = 128;
+  constexpr int kSignals = 32;
+  return end.kind == ProgramEnd::Kind::kExited && end.code != 0 &&
+         (end.code <= kSignalBase || end.code >= kSignalBase + kSignals);
+}
+
+// For each fault of a run, whether the program may have seen an error.
+std::vector<bool> ErrorsOf(const RunRecord& run) {
+  std::vector<bool> errors;
+  for (const CallRecord& call : run.calls) {
+    if (call.fault) errors.push_back(ErrorSeenAt(run, call) != SeenError::kNo);
+  }
+  return errors;
+}
+
+// The call that has this fault, or else the last fault. Returns null unless that is an error which
+// may have ended a test.
+const CallRecord* FailedCallOf(const Trial& trial, const std::optional<Fault>& fault) {
+  const CallRecord* failed = nullptr;
+  for (const CallRecord& call : trial.run.calls) {
+    if (call.fault && (failed == nullptr || failed->fault != fault)) failed = &call;
+  }
+  const bool has_error = failed != nullptr && ErrorSeenAt(trial.run, *failed) != SeenError::kNo;
+  return has_error && IsExitOfFailedTest(trial.end) ? failed : nullptr;
+}
+
+// A program cannot tell a lost request from a lost reply, so it stops at both or at neither.
+std::optional<FaultKind> OppositeOf(FaultKind kind) {
+  using enum FaultKind;
+  if (kind == kLostReply || FamilyOf(kind) == kLate) return kLostRequest;
+  if (kind == kLostRequest) return kLostReply;
+  if (kind == kLostReplyError) return kLostRequestError;
+  if (kind == kLostRequestError) return kLostReplyError;
+  return std::nullopt;
+}
+
+// Another way to fail a call that met an outage or a delay. It differs in length, which matters to
+// the retries of a library, so it only settles a doubt.
+std::optional<FaultKind> SimilarTo(const CallRecord& call) {
+  using enum FaultKind;
+  const bool writes = call.kind == testing::internal::CallKind::kWrite;
+  if (call.Has(kOutageBefore)) return writes ? kOutage : kFailedRead;
+  const bool has_only_expired =
+      !call.is_lost && call.answer.status == testing::internal::Answer::Status::kLeaseEnded;
+  if (call.is_dropped || call.is_cut || has_only_expired) return std::nullopt;
+  return kOutageBefore;
+}
+
+}  // namespace
+
+void GiveUps::Learn(const Trial& trial) {
+  if (trial.run.Faults().empty()) return;
+  passes_[FormatReplay(runner_.sites().AimedFaults(trial.run))] = trial.end.ExitedWith(0);
+}
+
+// The faults are added in their order. A fault that makes a test give up is left out again, because
+// its exit code would hide the failure of a later test.
+Trial GiveUps::Judge(Trial trial) {
+  constexpr std::size_t kMaxStops = 4;  // A seed may end dozens of tests, and each costs two runs.
+  const std::vector<bool> errors = ErrorsOf(trial.run);
+  if (!trial.failed() || !IsExitOfFailedTest(trial.end) || std::ranges::count(errors, true) == 0)
+    return trial;
+  const std::vector<Fault> faults = runner_.sites().AimedFaults(trial.run);
+  std::vector<Fault> kept;
+  RunRecord base;
+  std::vector<Fault> stops;
+  for (std::size_t at = 0; at < faults.size() && stops.size() < kMaxStops; ++at) {
+    if (!stops.empty() && !runner_.HasTime()) break;
+    kept.push_back(faults[at]);
+    if (!errors[at] && at + 1 < faults.size() && !errors[at + 1]) continue;
+    Trial part = kept.size() == faults.size()
+                     ? trial
+                     : runner_.RunWith(kept, "separating the faults of a failure");
+    if (runner_.failure_without_faults()) return trial;
+    if (part.end.ExitedWith(0)) {
+      base = std::move(part.run);
+      continue;
+    }
+    if (part.failed() && !HasStopped(part, kept.back(), base)) return part;
+    if (part.failed()) stops.push_back(kept.back());
+    kept.pop_back();
+  }
+  if (!stops.empty()) trial.stopped_at = stops.front();
+  return trial;
+}
+
+bool GiveUps::LooksGivenUp(const Trial& trial) const {
+  const CallRecord* const failed = FailedCallOf(trial, std::nullopt);
+  if (failed == nullptr) return false;
+  const Reading reading = Read(trial.run, *failed, {});
+  const auto control = passes_.find(FormatReplay(reading.control));
+  return reading.has_stopped && (control == passes_.end() || !control->second);
+}
+
+GiveUps::Reading GiveUps::Read(const RunRecord& run, const CallRecord& failed,
+                               const RunRecord& base) const {
+  Sequel sequel = SequelOf(run, failed, runner_.plain_runs(), base, runner_.sites());
+  if (sequel.goes_on) return {};
+  for (const std::string& site : dependent_sites_) sequel.with_other_data.erase(site);
+  const bool is_clear =
+      sequel.with_other_data.empty() && ErrorSeenAt(run, failed) == SeenError::kYes;
+  std::optional<FaultKind> other = OppositeOf(failed.fault->kind);
+  if (!other && !is_clear) other = SimilarTo(failed);
+  if (!other || std::ranges::count(failed.candidates, testing::internal::Candidate{*other}) == 0)
+    return {is_clear};
+  std::vector<Fault> control = runner_.sites().AimedFaults(run);
+  const auto earlier = std::count_if(run.calls.data(), &failed,
+                                     [](const CallRecord& call) { return call.fault.has_value(); });
+  Fault& changed = control[static_cast<std::size_t>(earlier)];
+  changed.kind = *other;
+  changed.variant = *other == FaultKind::kLostRequestError ? 1 : 0;  // 1 is a timeout
+  return {true, std::move(control), std::move(sequel.with_other_data)};
+}
+
+bool GiveUps::HasStopped(const Trial& trial, const Fault& fault, const RunRecord& base) {
+  const CallRecord* const failed = FailedCallOf(trial, fault);
+  if (failed == nullptr) return false;
+  Reading reading = Read(trial.run, *failed, base);
+  if (!reading.has_stopped) {
+    // The program's calls may have changed anyway, for example with the time of day.
+    runner_.RunWith({}, "comparing a failure with a run without faults");
+    reading = Read(trial.run, *failed, base);
+  }
+  if (!reading.has_stopped || (!reading.control.empty() && PassesWith(reading.control)))
+    return false;
+  dependent_sites_.merge(reading.with_other_data);
+  return true;
+}
+
+bool GiveUps::PassesWith(const std::vector<Fault>& faults) {
+  const std::string replay = FormatReplay(faults);
+  if (const auto known = passes_.find(replay); known != passes_.end()) return known->second;
+  const Trial trial = runner_.RunWith(faults, "checking whether a test gives up");
+  return passes_[replay] = trial.end.ExitedWith(0);
+}
+
+}  // namespace quorate::tools::app_test
