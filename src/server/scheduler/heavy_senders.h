@@ -3,7 +3,6 @@
 #pragma once
 
 #include <algorithm>
-#include <chrono>
 #include <cstdint>
 #include <map>
 
@@ -40,15 +39,12 @@ class HeavySenders {
   void Sweep(raft::Time now);
 
  private:
-  // A burst with 150 ms of work makes no sender heavy.
-  static constexpr raft::Duration kCredit = std::chrono::milliseconds(450);
-
   struct Heavy {
     AverageCost average;
     raft::Time until = raft::Time::min();
   };
   struct Account {
-    OverrunShare share{kCredit};
+    OverrunShare share{OverrunShare::kLongCredit};
     Heavy latest;
   };
 

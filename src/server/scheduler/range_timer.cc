@@ -1,5 +1,7 @@
 #include "src/server/scheduler/range_timer.h"
 
+#include <algorithm>
+
 #include "src/server/scheduler/overrun_share.h"
 
 namespace quorate::server {
@@ -18,9 +20,9 @@ void RangeTimer::Measure(const WriteUsage& used) {
 }
 
 void RangeTimer::Remember(const WriteSender& sender, std::uint64_t price, raft::Time now) {
-  const std::uint64_t average = (SlowPriceOf(sender) + price) / 2;
-  if (TimeFor(price) > kMaxFastRange || TimeFor(average) > kMaxFastRange) {
-    slow_[sender] = {average, now + OverrunShare::kRemembered};
+  const std::uint64_t expected = std::max(price, (SlowPriceOf(sender) + price) / 2);
+  if (TimeFor(expected) > kMaxFastRange) {
+    slow_[sender] = {expected, now + OverrunShare::kRemembered};
   } else {
     slow_.erase(sender);
   }

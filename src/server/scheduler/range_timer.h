@@ -24,7 +24,8 @@ class RangeTimer {
   void Sweep(raft::Time now);
 
   raft::Duration TimeFor(std::uint64_t price) const;
-  // The average price of the sender's recent ranges. Returns 0 unless they were slow.
+  // The price of the sender's recent ranges, which rises at once and falls gradually. Returns 0
+  // unless they were slow.
   std::uint64_t SlowPriceOf(const WriteSender& sender) const;
 
  private:

@@ -54,11 +54,13 @@ struct ModelLeader {
       broken.insert(entry.chain);
       const std::uint64_t read = has_range ? available : price;
       EXPECT_TRUE(scheduler.Defer(entry.ticket, !follows,
-                                  {read, read, 0, 0, follows ? raft::Duration(0) : TimeOf(read)}));
+                                  {read, read, 0, 0, follows ? raft::Duration(0) : TimeOf(read)},
+                                  now));
       return false;
     }
     balance = std::min<std::uint64_t>(available - spent, entry.budget);
-    scheduler.Finish(entry.ticket, {price, price, entry.budget == 0 ? 0 : spent, 0, TimeOf(price)});
+    scheduler.Finish(entry.ticket, {price, price, entry.budget == 0 ? 0 : spent, 0, TimeOf(price)},
+                     now);
     return true;
   }
   // Applies the first entries of the log, and returns the executed writes.
@@ -86,6 +88,7 @@ struct ModelLeader {
   std::set<std::uint32_t> broken;
   std::map<std::uint32_t, std::uint64_t> balances;
   std::uint64_t nanos_per_unit = 0;
+  raft::Time now{0};
   std::size_t entries = 0;  // applied so far
 };
 

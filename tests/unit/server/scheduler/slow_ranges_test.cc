@@ -25,6 +25,8 @@ void Teach(ModelLeader& leader, std::uint64_t nanos_per_unit, std::uint64_t pric
     leader.Add({1}, 1, kRange, price);
     leader.RoundTrips();
   }
+  leader.now += OverrunShare::kMaxRest;  // Their rest ends.
+  leader.scheduler.Sweep(leader.now);
 }
 
 Expense ExpenseOfLast(const ModelLeader& leader) {
@@ -39,10 +41,15 @@ TEST(SlowRanges, FewEnterTheLogWhileOverrunsRest) {
         Teach(leader, nanos, price);
         leader.scheduler.SetOpenLanes({.overrun = false});
         for (std::uint64_t i = 0; i < 64; ++i) leader.Add({1 + i % senders}, 1, kRange, price);
-        std::uint64_t executed = 0;
-        while (!leader.log.empty()) executed += leader.Commit().size();
-        EXPECT_LE(leader.TimeOf(executed * price), 2 * WriteScheduler::kMaxBurst)
-            << nanos << " ns, price " << price << ", " << senders << " senders";
+        SCOPED_TRACE(testing::Message() << nanos << " ns, " << price << ", " << senders);
+        raft::Duration total{0};
+        while (!leader.log.empty()) {
+          const raft::Duration round = leader.TimeOf(leader.Commit().size() * price);
+          EXPECT_LE(round, 2 * WriteScheduler::kMaxBurst);
+          total += round;
+        }
+        EXPECT_LE(total, OverrunShare::kLongCredit / OverrunShare::kPeriodFactor +
+                             2 * WriteScheduler::kMaxBurst);
       }
     }
   }
@@ -51,9 +58,30 @@ TEST(SlowRanges, FewEnterTheLogWhileOverrunsRest) {
 TEST(SlowRanges, TheBonusesOfCheapWritesPayForFew) {
   ModelLeader leader;
   Teach(leader, 1'000, kCount);
-  leader.Add({2}, 100, kCheap);
-  leader.Add({2}, 20, kRange, kCount);
+  leader.scheduler.SetOpenLanes({.overrun = false});
+  leader.Add({1}, 100, kCheap);
+  leader.Add({1}, 20, kRange, kCount);
   EXPECT_LE(leader.Commit().size(), 102U);
+}
+
+TEST(SlowRanges, AShortRangeKeepsTheBalanceOfItsChain) {
+  ModelLeader leader;
+  Teach(leader, 10'000, kCount);
+  leader.Add({2}, 100, kCheap);
+  leader.Add({2}, 1, kRange);
+  leader.Add({2}, 1, kCheap, 50'000);
+  EXPECT_EQ(leader.Commit().size(), 102U);
+}
+
+TEST(SlowRanges, ALightLoadDoesNotWaitForTheRestOfAnotherSender) {
+  constexpr std::uint64_t kMedium = 1'000;
+  ModelLeader leader;
+  Teach(leader, 1'000, kMedium);
+  leader.scheduler.SetOpenLanes({.overrun = false});
+  leader.Add({2}, 4, kRange, kCount);
+  leader.Commit();
+  leader.Add({1}, 1, kRange, kMedium);
+  EXPECT_TRUE(leader.LastIsInLog());
 }
 
 TEST(SlowRanges, TheFirstDeferralPacesTheRangesBehindIt) {
