@@ -34,9 +34,10 @@ class RangeTimer {
     raft::Time until{0};
   };
 
-  // Until the first measurement, a unit of price takes a microsecond.
+  // Until the first measurement, a bonus covers a count of about 3,500 keys. A faster guess would
+  // let a new leader's first burst of counts delay other writes for longer.
   double micros_ = 1;
-  double units_ = 1;
+  double units_ = 3;
   std::map<WriteSender, Slow> slow_;
 };
 

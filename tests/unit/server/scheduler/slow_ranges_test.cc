@@ -87,7 +87,7 @@ TEST(SlowRanges, ALightLoadDoesNotWaitForTheRestOfAnotherSender) {
 TEST(SlowRanges, TheFirstDeferralPacesTheRangesBehindIt) {
   ModelLeader leader;
   leader.nanos_per_unit = 1'000;
-  leader.Add({1}, 20, kRange, kCount);
+  leader.Add({1}, 20, kRange, 2 * kCount);
   leader.scheduler.SetOpenLanes({.overrun = false});
   EXPECT_TRUE(leader.Commit().empty());
   leader.scheduler.SetOpenLanes({});
@@ -157,7 +157,7 @@ TEST(SlowRanges, AWithdrawnBonusLeavesTheDemand) {
 
 TEST(RangeTimer, FollowsTheMeasurementsAndForgetsAnIdleSender) {
   RangeTimer timer;
-  EXPECT_EQ(timer.TimeFor(1'000), 1ms);
+  EXPECT_EQ(timer.TimeFor(3'000), 1ms);
   for (int i = 0; i < 20; ++i) timer.Measure({.total = 1'000, .elapsed = 40ms});
   for (int i = 0; i < 20; ++i) timer.Measure({.total = 1'000, .elapsed = 2ms});
   EXPECT_EQ(timer.TimeFor(1'000), 2ms);

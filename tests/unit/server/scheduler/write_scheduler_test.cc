@@ -41,7 +41,8 @@ TEST(WriteScheduler, CheapWritesBehindABulkWriteStayCheap) {
   Leader leader;
   leader.Add({1}, 1, kRange, 600'000);
   leader.Add({1}, 5, kCheap);
-  for (int deferrals = 0; deferrals < 3; ++deferrals) leader.Commit();
+  leader.Commit();
+  leader.Commit();
   ASSERT_EQ(leader.scheduler.ExpenseOf(0), Expense::kBulk);
   leader.scheduler.SetOpenLanes({.large = false, .overrun = false, .bulk = false});
   EXPECT_EQ(leader.Commit(), Tickets{0});
