@@ -74,7 +74,7 @@ void Retry(const Call& call) {
 
 // Each run takes one simulated second. As a test runner does, it continues after a failed case.
 Search SearchOf(const std::vector<Case>& cases, SearchLimits limits = {seconds(10'000)},
-                ProgramEnd failure = {.code = 1}, bool is_ci = true) {
+                const ProgramEnd& failure = {.code = 1}, bool is_ci = true) {
   const auto runs = std::make_shared<int>(0);
   const auto run = [=](const FaultPlan& plan, const std::string&) {
     Store store(plan, ++*runs);
