@@ -9,10 +9,10 @@ using Seconds = std::chrono::duration<double>;
 
 // The cheapest faults come first, so the later runs wait about this much longer.
 constexpr Seconds kMeanDelay{1};
-// A fault that the program recovers from adds about this many runs.
-constexpr int kRunsOfRecovery = 6;
+// A recovery may reveal new sites, which add about this many runs.
+constexpr int kRunsOfRecovery = 2;
 
-// Seeds and hard shapes take up to a third of a budget first, and the times vary.
+// A run that gives up may need a second one, and the times vary.
 std::chrono::minutes WithReserve(Seconds time) {
   return std::chrono::ceil<std::chrono::minutes>(2 * time);
 }
@@ -25,11 +25,9 @@ std::optional<std::chrono::minutes> BudgetForMildShapes(const Coverage& coverage
   const Seconds run = runner.MeanRunTime() + kMeanDelay;
   Seconds left{0};
   for (const auto& [fault, after] : coverage.not_started) {
-    if (IsHard(fault.kind)) continue;
-    const bool pauses =
-        fault.kind == FaultKind::kPause || (after && after->kind == FaultKind::kPause);
-    const int runs = !after && NeedsRecovery(fault.kind) ? 1 + kRunsOfRecovery : 1;
-    left += runs * (pauses ? run + Seconds(plain.longest_lease) : run);
+    if (IsHard(fault.kind) || after) continue;
+    const int runs = NeedsRecovery(fault.kind) ? 1 + kRunsOfRecovery : 1;
+    left += runs * (fault.kind == FaultKind::kPause ? run + Seconds(plain.longest_lease) : run);
   }
   if (left.count() == 0) return std::nullopt;
   // A larger budget also gives longer leases their pauses, at about half of the sites.

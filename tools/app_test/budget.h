@@ -10,7 +10,7 @@
 
 namespace quorate::tools::app_test {
 
-// Returns nullopt if each site has had its mild shapes.
+// Returns nullopt if each site has had its mild shapes. Its reuse in a recovery does not count.
 std::optional<std::chrono::minutes> BudgetForMildShapes(const Coverage& coverage,
                                                         const Runner& runner);
 // For this many more runs.

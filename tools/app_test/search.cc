@@ -38,7 +38,8 @@ std::vector<std::string> FreshReadsOf(const RunRecord& run, const testing::inter
 // too large for the budget therefore gets them in the third quarter of the time. Seeds and
 // variations only repeat the mild shapes, so they give way to the quick hard shapes after a fifth
 // of the budget. The variations give way to the slow ones after two fifths. With --ci, the verdict
-// needs all mild shapes, so they come first, and these shares are those of the remaining time.
+// needs the mild shapes of each site, so they come first, and these shares are those of the
+// remaining time.
 SearchResult Search::Sweep() {
   constexpr std::uint64_t kSeeds = 20;  // about three for each kind of fault
   AfterPlainRun([this](const RunRecord& plain) {
@@ -48,7 +49,7 @@ SearchResult Search::Sweep() {
     constexpr auto kEnd = std::chrono::milliseconds::max();
     std::chrono::milliseconds start{0};
     if (runner_.limits().is_ci) {
-      CoverSites(Stage::kReuse, kEnd);
+      CoverSites(Stage::kMild, kEnd);
       start = std::min(runner_.elapsed(), runner_.limits().budget);
     }
     const auto budget = runner_.limits().budget - start;
