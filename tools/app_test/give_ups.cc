@@ -49,9 +49,11 @@ std::optional<FaultKind> OppositeOf(FaultKind kind) {
 }
 
 // Another way to fail a call that met an outage or a delay. It differs in length, which matters to
-// the retries of a library, so it only settles a doubt.
+// the retries of a library, so it only settles a doubt. The retries of a minor call, such as a
+// keep-alive, are not counted, so a program that continues could fail in both ways.
 std::optional<FaultKind> SimilarTo(const CallRecord& call) {
   using enum FaultKind;
+  if (call.is_minor) return std::nullopt;
   const bool writes = call.kind == testing::internal::CallKind::kWrite;
   if (call.Has(kOutageBefore)) return writes ? kOutage : kFailedRead;
   const bool has_only_expired =

@@ -32,6 +32,12 @@ class Suites(ProgramTest):
         script = "until quorate put a v; do sleep 0.1; done & sleep 0.5; quorate put b v; code=$?; wait; exit $code"
         self.verdict(INCONCLUSIVE, script, "--ci", "--replay", "outage/before:1.0@put:a")
 
+    def test_a_lease_that_expires_during_the_retries_of_its_renewal(self) -> None:
+        script = """lease=$(quorate lease grant 2s); quorate put service here --lease $lease
+                    until curl -sm 1 -X PATCH $QUORATE_HTTP/v1/leases/$lease; do sleep 0.1; done; quorate get service"""
+        self.verdict(FAILED, script, "--ci", "--replay", "outage/before:1.0@PATCH:service")
+        self.verdict(FAILED, script, "--ci", "--replay", "pause:1.0@PATCH:service")
+
     def test_a_broken_watch_must_be_noticed(self) -> None:
         flags = ("--ci", "--faults", "broken-watch,slow", "--shapes", "mild", "--setup", "quorate put k v")
         self.assertGreater(self.verdict(PASSED, WATCH, *flags)["runs"]["gave_up"], 0)
