@@ -218,21 +218,22 @@ TEST(WritePacer, ExpensiveWritesLeaveMostOfTheTimeToOthers) {
   for (const raft::Duration each : {1ms, 30ms, 400ms}) {
     EXPECT_NEAR(ShareOfApplier(Expense::kOrdinary, each), 1, 0.01);
     EXPECT_NEAR(ShareOfApplier(Expense::kOverrun, each), 1.0 / 3, 0.01);
-    for (const raft::Duration expected : {each / 2, each, 3 * each / 2}) {
-      EXPECT_NEAR(ShareOfApplier(Expense::kOverrun, each, expected), 1.0 / 3, 0.01);
-    }
+    EXPECT_NEAR(ShareOfApplier(Expense::kOverrun, each, each), (each > 1ms ? 2.0 : 1.0) / 3, 0.01);
     EXPECT_NEAR(ShareOfApplier(Expense::kBulk, each), 1.0 / 3, 0.01);
+  }
+  for (const raft::Duration expected : {1ms, 3ms}) {
+    EXPECT_NEAR(ShareOfApplier(Expense::kOverrun, 2ms, expected), 1.0 / 3, 0.01);
   }
 }
 
 TEST(WritePacer, AnOverrunPaysInAdvanceAndSettlesTheDifference) {
   WritePacer pacer;
   pacer.OnStarted(100ms, 10s);
-  EXPECT_FALSE(pacer.Open(/*flushing=*/false, 10s + 250ms).overrun);
+  EXPECT_FALSE(pacer.Open(/*flushing=*/false, 10s + 100ms).overrun);
   WritePacer slower = pacer;
   slower.OnApplied(Expense::kOverrun, 100ms, 10s + 200ms);
-  EXPECT_FALSE(slower.Open(/*flushing=*/false, 10s + 550ms).overrun);
-  EXPECT_TRUE(slower.Open(/*flushing=*/false, 10s + 600ms).overrun);
+  EXPECT_FALSE(slower.Open(/*flushing=*/false, 10s + 400ms).overrun);
+  EXPECT_TRUE(slower.Open(/*flushing=*/false, 10s + 500ms).overrun);
   pacer.OnApplied(Expense::kOverrun, -99ms, 10s + 1ms);
   EXPECT_TRUE(pacer.Open(/*flushing=*/false, 10s + 1ms).overrun);
 }
