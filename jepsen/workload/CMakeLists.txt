@@ -20,10 +20,12 @@ target_include_directories(quorate-latency PRIVATE ${PROJECT_SOURCE_DIR})
 # The application that the workload `neighbours` must not harm.
 add_executable(quorate-bystander bystander.cc)
 target_link_libraries(quorate-bystander PRIVATE quorate_client nlohmann_json::nlohmann_json)
+target_include_directories(quorate-bystander PRIVATE ${PROJECT_SOURCE_DIR})
 
 # The native callers of the workload `everyday`.
 add_executable(quorate-callers callers.cc)
 target_link_libraries(quorate-callers PRIVATE quorate_client nlohmann_json::nlohmann_json)
+target_include_directories(quorate-callers PRIVATE ${PROJECT_SOURCE_DIR})
 
 # The application of the workload `job-queue`.
 add_executable(quorate-job-queue

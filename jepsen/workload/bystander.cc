@@ -21,6 +21,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/json_text.h"
 #include "quorate/client.h"
 
 namespace quorate::workload {
@@ -110,7 +111,7 @@ class Bystander {
     entry["f"] = kind;
     entry["who"] = "native";
     entry["at"] = Now();
-    const std::string line = entry.dump(-1, ' ', false, Json::error_handler_t::replace) + '\n';
+    const std::string line = JsonText(entry) + '\n';
     const std::lock_guard<std::mutex> guard(output_mutex_);
     std::cout << line << std::flush;
   }

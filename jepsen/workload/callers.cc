@@ -17,6 +17,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/json_text.h"
 #include "quorate/client.h"
 
 namespace quorate::workload {
@@ -89,7 +90,7 @@ class Test {
   void Record(Json entry) {
     entry["who"] = "native";
     entry["at"] = Now();
-    const std::string line = entry.dump(-1, ' ', false, Json::error_handler_t::replace) + '\n';
+    const std::string line = JsonText(entry) + '\n';
     const std::lock_guard<std::mutex> guard(output_mutex_);
     std::cout << line << std::flush;
   }
@@ -109,7 +110,7 @@ class Caller {
         script_(script),
         client_(Options()
                     .Endpoints({script.at("host").get<std::string>() + ":" +
-                                script.at("port_number").dump()})
+                                JsonText(script.at("port_number"))})
                     .Name("quorate-callers")
                     .Timeout(deadline)) {}
 

@@ -7,6 +7,7 @@
 #include <iostream>
 #include <optional>
 
+#include "base/json_text.h"
 #include "base/standard_files.h"
 #include "client/common/address.h"
 #include "jepsen/workload/run.h"
@@ -80,7 +81,7 @@ int List() {
     for (const Control& control : kControls) {
       if (control.workload == kind.name) line["controls"][std::string(control.name)] = control.help;
     }
-    std::puts(line.dump().c_str());
+    std::puts(JsonText(line).c_str());
   }
   return 0;
 }

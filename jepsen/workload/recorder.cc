@@ -8,6 +8,8 @@
 #include <stdexcept>
 #include <string_view>
 
+#include "base/json_text.h"
+
 namespace quorate::workload {
 namespace {
 
@@ -37,7 +39,7 @@ std::int64_t Recorder::Now() const {
 }
 
 void Recorder::Write(const nlohmann::ordered_json& line) {
-  buffer_ += line.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  buffer_ += JsonText(line);
   buffer_ += '\n';
   if (buffer_.size() >= kMaxBuffered) Flush();
 }

@@ -9,6 +9,8 @@
 #include <exception>
 #include <stdexcept>
 
+#include "base/json_text.h"
+
 namespace quorate::workload {
 namespace {
 
@@ -22,7 +24,7 @@ constexpr microseconds kMakesUpFor = 100ms;
 constexpr auto kFinalReadsLimit = 15s;
 
 void Say(const Operation& line) {
-  std::puts(line.dump().c_str());
+  std::puts(JsonText(line).c_str());
   std::fflush(stdout);
 }
 

@@ -5,6 +5,7 @@
 #include <cmath>
 #include <utility>
 
+#include "base/json_text.h"
 #include "src/format/escape.h"
 
 namespace quorate {
@@ -50,7 +51,7 @@ void JsonLine::Append(const Json& value) {
   } else if (value.is_number_float() && value == 0.0 && !std::signbit(value.get<double>())) {
     text_.append("0.0");
   } else {
-    text_.append(value.dump(-1, ' ', false, Json::error_handler_t::replace));
+    text_.append(JsonText(value));
   }
 }
 

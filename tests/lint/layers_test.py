@@ -129,6 +129,8 @@ def layer(component, subfolder):
 def may_include(source, included):
     if included == "raft/injected_bugs.h" and source.startswith("src/"):  # This header needs no library.
         return True
+    if included == "base/json_text.h" and source.startswith(("src/", "tools/", "jepsen/")):  # Nor does this one.
+        return True
     (component, subfolder), (other, other_subfolder) = locate(source), locate(included)
     if component != other:
         return other is None or component not in MAY_USE or other in MAY_USE[component]

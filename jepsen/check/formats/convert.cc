@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <string>
 
+#include "base/json_text.h"
 #include "jepsen/check/history/sentence.h"
 
 namespace quorate::check {
@@ -96,9 +97,7 @@ class HistoryConverter {
   void WriteEnd() { Write({{"end", ElapsedTimeAt(history_, history_.end)}}); }
 
  private:
-  void Write(const Json& line) {
-    out_ << line.dump(-1, ' ', false, Json::error_handler_t::replace) << '\n';
-  }
+  void Write(const Json& line) { out_ << JsonText(line) << '\n'; }
 
   const History& history_;
   std::ostream& out_;

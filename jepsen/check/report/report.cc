@@ -5,6 +5,7 @@
 #include <cstdio>
 #include <nlohmann/json.hpp>
 
+#include "base/json_text.h"
 #include "jepsen/check/history/sentence.h"
 
 namespace quorate::check {
@@ -134,7 +135,7 @@ std::string ToJson(const Report& report) {
   }
   for (const Availability& fault : report.availability)
     json["availability"].push_back(ToJson(fault));
-  return json.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return JsonText(json);
 }
 
 std::string Summary(const Report& report) {

@@ -11,6 +11,7 @@
 #include <string>
 #include <system_error>
 
+#include "base/json_text.h"
 #include "jepsen/simulator/launcher/isolation.h"
 #include "jepsen/simulator/launcher/supervisor.h"
 
@@ -26,7 +27,7 @@ std::string ReadLine() {
 }
 
 void Report(const Json& event) {
-  std::cout << event.dump(-1, ' ', false, Json::error_handler_t::replace) << '\n' << std::flush;
+  std::cout << JsonText(event) << '\n' << std::flush;
 }
 
 Conditions ParseConditions(const Json& json) {

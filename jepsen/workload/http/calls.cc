@@ -5,6 +5,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/json_text.h"
 #include "jepsen/workload/http/replies.h"
 
 namespace quorate::workload::http {
@@ -75,7 +76,7 @@ std::string BodyOf(const Transaction& transaction) {
   const Json body = {{"if", ToJson(transaction.when)},
                      {"then", ToJson(transaction.then)},
                      {"else", ToJson(transaction.otherwise)}};
-  return body.dump();
+  return JsonText(body);
 }
 
 }  // namespace

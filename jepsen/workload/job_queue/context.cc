@@ -4,6 +4,7 @@
 #include <thread>
 #include <vector>
 
+#include "base/json_text.h"
 #include "jepsen/workload/routes.h"
 
 namespace quorate::job_queue {
@@ -34,7 +35,7 @@ std::chrono::microseconds Context::Now() const {
 void Context::Record(std::string_view kind, Json entry) {
   entry["f"] = kind;
   entry["at"] = Now().count();
-  const std::string line = entry.dump(-1, ' ', false, Json::error_handler_t::replace) + '\n';
+  const std::string line = JsonText(entry) + '\n';
   const std::lock_guard<std::mutex> guard(output_mutex_);
   std::cout << line << std::flush;
 }

@@ -3,6 +3,7 @@
 #include <iostream>
 #include <utility>
 
+#include "base/json_text.h"
 #include "client/common/fnv.h"
 #include "jepsen/workload/library/keys.h"
 #include "jepsen/workload/routes.h"
@@ -64,7 +65,7 @@ std::int64_t Context::Now() const {
 void Context::Record(const char* kind, Json entry) const {
   entry["f"] = kind;
   entry["at"] = Now();
-  const std::string line = entry.dump(-1, ' ', false, Json::error_handler_t::replace) + '\n';
+  const std::string line = JsonText(entry) + '\n';
   const std::lock_guard guard(mutex_);
   std::cout << line << std::flush;
 }

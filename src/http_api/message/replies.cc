@@ -3,6 +3,7 @@
 #include <charconv>
 #include <utility>
 
+#include "base/json_text.h"
 #include "client/types/earlier_calls.h"
 
 namespace quorate::http_api {
@@ -107,7 +108,7 @@ HttpReply JsonReadReply(Json json, const ReadReply& read) {
 }
 
 std::string ToJsonLine(const Json& json) {
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace) + '\n';
+  return JsonText(json) + '\n';
 }
 
 void AddHeaders(HttpReply& reply, const Certificate& certificate, const Token& token) {

@@ -4,6 +4,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/json_text.h"
 #include "client/proto/limits.h"
 #include "src/format/base64.h"
 
@@ -42,8 +43,7 @@ void AppendSessionRow(const SessionPage::Row& row, const SessionFactsOf& facts_o
   if (row.id == 0) {
     out += '{';
   } else {
-    out += SessionFactsJson(row, facts_of(row))
-               .dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+    out += JsonText(SessionFactsJson(row, facts_of(row)));
     out.back() = ',';  // reopens the object
   }
   out += R"("keys":[)";

@@ -2,6 +2,7 @@
 
 #include <nlohmann/json.hpp>
 
+#include "base/json_text.h"
 #include "src/server/net/transport_security.h"
 
 namespace quorate::server {
@@ -24,7 +25,7 @@ std::string DescribeClientCertificates(std::span<const TransportSecurity* const>
                      {"connections", use.connections}});
     }
   }
-  return all.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return JsonText(all);
 }
 
 }  // namespace quorate::server

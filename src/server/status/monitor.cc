@@ -5,6 +5,7 @@
 #include <chrono>
 #include <nlohmann/json.hpp>
 
+#include "base/json_text.h"
 #include "src/format/replies.h"
 #include "src/http_api/health/forwarding_probe.h"
 #include "src/memory/heap_trimmer.h"
@@ -56,7 +57,6 @@ void SampleMemory(const Replica& replica, const PeerQueues& queues, Metrics& met
 }
 
 constexpr std::size_t kDefaultSeconds = 60;
-constexpr auto kReplace = nlohmann::json::error_handler_t::replace;
 
 std::optional<std::uint64_t> ToNumber(std::string_view text) {
   std::uint64_t number = 0;
@@ -74,7 +74,7 @@ std::string DescribeGlobalPrefixes(const storage::NoticeBoard* board) {
     }
     json["wait_ms"] = InMilliseconds(settings->wait);
   }
-  return json.dump() + "\n";
+  return JsonText(json) + "\n";
 }
 
 }  // namespace
@@ -158,8 +158,8 @@ std::optional<std::string> Monitor::Document(std::string_view name,
   const std::string_view argument = name.substr(std::min(slash + 1, name.size()));
   if (kind == "requests") return deps_.service.request_log().Describe(argument);
   if (name == "status") return ToJson(Status());
-  if (name == "settings") return nlohmann::json(deps_.settings).dump() + "\n";
-  if (name == "log") return nlohmann::json(deps_.log.Recent()).dump(-1, ' ', true, kReplace) + "\n";
+  if (name == "settings") return JsonText(nlohmann::json(deps_.settings)) + "\n";
+  if (name == "log") return JsonText(nlohmann::json(deps_.log.Recent())) + "\n";
   if (name == "global") return DescribeGlobalPrefixes(deps_.replica.state().notices());
   if (name == "history") return DescribeHistory(kDefaultSeconds, max_history_bytes);
   const auto number = ToNumber(argument);
@@ -185,7 +185,7 @@ std::string Monitor::DescribeEntry(raft::Index index) const {
     json["sync_us"] = batch->took.count();
     json["entries"] = batch->entries;
   }
-  return json.dump() + "\n";
+  return JsonText(json) + "\n";
 }
 
 void Monitor::Sweep(raft::Duration loop_delay, const LoopStalls& stalls) {

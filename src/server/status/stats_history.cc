@@ -8,6 +8,7 @@
 #include <numeric>
 #include <string_view>
 
+#include "base/json_text.h"
 #include "src/server/protocol/operations.h"
 
 namespace quorate::server {
@@ -374,7 +375,7 @@ void StatsHistory::Record(const Sources& from) {
   node_ = status.id();
   recorded_at_ = from.now;
   if (seconds_.size() == kSeconds) seconds_.pop_front();
-  seconds_.push_back(second.dump(-1, ' ', false, Json::error_handler_t::replace));
+  seconds_.push_back(JsonText(second));
 }
 
 std::string StatsHistory::ToJson(std::size_t seconds, raft::Time now, const std::string& restarts,

@@ -5,6 +5,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/json_text.h"
 #include "client/proto/wire.pb.h"
 #include "src/node/read/freshness.h"
 #include "src/node/replica.h"
@@ -365,7 +366,7 @@ std::string RequestLog::Describe(std::string_view request_id) {
     }
   }
   const Json json = {{"node", deps_.replica.core().id()}, {"requests", std::move(found)}};
-  return json.dump(-1, ' ', false, Json::error_handler_t::replace) + "\n";
+  return JsonText(json) + "\n";
 }
 
 }  // namespace quorate::server

@@ -9,6 +9,7 @@
 #include <nlohmann/json.hpp>
 #include <utility>
 
+#include "base/json_text.h"
 #include "src/server/util/log_output.h"
 
 namespace quorate::server {
@@ -20,7 +21,7 @@ constexpr const char* kLine = "%v";  // Log() makes all of it
 constexpr std::chrono::seconds kOneSecond{1};
 
 std::string Quoted(std::string_view text) {
-  return nlohmann::json(text).dump(-1, ' ', false, nlohmann::json::error_handler_t::replace);
+  return JsonText(nlohmann::json(text));
 }
 
 // "2026-11-23T16:10:00.123Z"
@@ -40,7 +41,7 @@ std::string JsonValue(const Field& field) {
         if constexpr (std::is_same_v<std::decay_t<decltype(value)>, std::string_view>) {
           return Quoted(value);
         } else {
-          return nlohmann::json(value).dump();
+          return JsonText(nlohmann::json(value));
         }
       },
       field.value);
