@@ -161,11 +161,12 @@ class Addresses(unittest.TestCase):
 
     def test_a_recorded_name_is_outdated_only_if_it_leads_elsewhere(self):
         cluster = self.named_cluster()
-        for node in cluster:
+        # Node 3 restarts first. A node that finds it down also tries the recorded name, and may stay connected there.
+        for node in cluster[3], cluster[2], cluster[1]:
             node.kill()
             node.members = node.members.replace("third", "127.0.0.1")
             node.start()
-        cluster.wait_ready()
+            cluster.wait_ready()
         time.sleep(3)  # The nodes sample their links once a second.
         self.assertNotIn(b"OLD ADDRESS", cluster.quorate("doctor")[1])
         self.publish("third", "127.0.0.2")
