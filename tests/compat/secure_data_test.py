@@ -154,5 +154,12 @@ class SecureDataWithDeferredWrites(SecureDataWithSeparateValues):
     transaction_index = 102
 
 
+class SecureDataWithLocks(SecureDataWithDeferredWrites):
+    """Adds locks whose range transactions open their sessions."""
+
+    name = "data-c6c06a8-killed"
+    transaction_index = 106
+
+
 if __name__ == "__main__":
     unittest.main()

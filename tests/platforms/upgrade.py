@@ -4,8 +4,8 @@
 Each test upgrades with a hold, rolls back, upgrades again, releases the hold and ends with `quorate verify`. It takes about a
 minute. The older releases are built once from the git history, with the system's libraries, and kept in build/releases.
 The tests of mixed clusters in tests/compat and tests/etcd run too, each with its own release.
-Finally, the same seeds of the workload everyday run on this build, on b9b3c01 and on 76c4b28. That comparison fails if only an
-older release serves a load.
+Finally, the same seeds of the workload everyday run on this build, b9b3c01, 76c4b28 and c6c06a8. That comparison fails if only
+an older release serves a load.
 QUORATE_BIN names a directory with the current programs, which are otherwise built.
 Examples:
   ./run platform upgrade
@@ -29,8 +29,9 @@ import upgrade_comparison
 ROOT = Path(__file__).resolve().parents[2]
 CACHE = ROOT / "build/releases"
 BIN = Path(os.environ.get("QUORATE_BIN", ROOT / "build/release/bin"))
-RELEASES = {"21fcfb9": 7, "40d7a68": 11, "b9b3c01": 15, "76c4b28": 19, "e1e6c42": 21}  # commit: its feature version
-COMPARED_RELEASES = ("b9b3c01", "76c4b28")
+# Each release's commit, with its feature version.
+RELEASES = {"21fcfb9": 7, "40d7a68": 11, "b9b3c01": 15, "76c4b28": 19, "e1e6c42": 21, "c6c06a8": 22}
+COMPARED_RELEASES = ("b9b3c01", "76c4b28", "c6c06a8")
 # Each script asks for its release, and fails if that is not built.
 MIXED_RELEASE_TESTS = {
     "tests/compat/mixed_cluster_test.py": "21fcfb9",
@@ -116,7 +117,7 @@ def main() -> None:
     )
     options = parser.parse_args()
     if options.only_comparison and not set(options.commits) & set(COMPARED_RELEASES):
-        parser.error(f"only {' and '.join(COMPARED_RELEASES)} can be compared")
+        parser.error(f"only {', '.join(COMPARED_RELEASES)} can be compared")
     upgraded = [] if options.only_comparison else options.commits
     try:
         print("upgrade: preparing the dependencies and the current programs", flush=True)
