@@ -11,7 +11,10 @@ REFERENCE = ROOT / "docs/reference/cpp-api.md"
 INTERNAL_HEADERS = ("abi.h", "async_calls.h", "handler.h")
 
 STRUCT = re.compile(r"(?ms)^( *)struct (\w+)[^;{]*\{\n(.*?)^\1\};")
-FIELD = r"(?m)^(?P<above> *//.*\n)?{indent}(?!using )(?:const )?[\w:]+(?:<.*>)?\*?\s+(?P<name>\w+)(?:\{{.*\}}| = .*)?;(?P<beside>.*)"
+FIELD = (
+    r"(?m)^(?P<above> *//.*\n)?{indent}(?!using )(?:const )?[\w:]+(?:<.*>)?\*?\s+"
+    r"(?P<name>\w+)(?:\{{.*\}}| = .*)?;(?P<beside>.*)"
+)
 
 
 def fields(source):
