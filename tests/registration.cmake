@@ -1,4 +1,4 @@
-# Registers tests with ctest so that they can overlap. See "Parallel runs" in docs/internals/testing.md.
+# Registers tests with ctest so that they can overlap. See "Parallel runs" in tests/README.md.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
 
 # Cached bytecode halves the time that the harness takes to start. It stays out of the sources, which simulations mount.

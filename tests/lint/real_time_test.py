@@ -38,7 +38,7 @@ class RealTime(unittest.TestCase):
         self.assertEqual(
             [test.name for test in real if lacks_explanation(test.read_text("utf-8"))],
             [],
-            'see "Time in unit tests" in docs/internals/testing.md',
+            'see "Time in unit tests" in tests/README.md',
         )
 
     def test_sleeps_and_clocks_are_found(self) -> None:
