@@ -50,6 +50,15 @@ class GeneratedPages(unittest.TestCase):
                 self.assertIn("-h,--help", flags)
                 self.assertEqual([",".join(entry.names) for entry in command.sections["Options"]], flags)
 
+    def test_a_shared_option_is_described_once_and_named_by_each_command(self):
+        blocks = help_pages.cli_page(PROGRAMS)
+        self.assertEqual("".join(blocks).count("| `--on-unmet` |"), 1)
+        sections = dict(section.split("\n", 1) for section in re.split(r"(?m)^###? ", "\n".join(blocks))[1:])
+        for command in help_pages.all_commands(PROGRAMS, "quorate"):
+            for entry in command.sections["Options"]:
+                if "--help" not in entry.names:
+                    self.assertIn(f"`{entry.names[0]}`", sections[command.name])
+
     def test_every_exported_metric_has_its_type_help_and_labels(self):
         documented = {metric.name: metric for metric in metrics.all_metrics()}
         with Cluster(3) as cluster:

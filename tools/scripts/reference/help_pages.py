@@ -4,14 +4,17 @@ import dataclasses
 import re
 import subprocess
 from pathlib import Path
-from typing import Iterator
+from typing import Container, Iterator
 
 from .cpp_source import SourceError
 from .markdown import code, fenced, full_stop, prose, sentence, table
 
 DESCRIPTION_COLUMN = 30  # src/flags/help_layout.cc
 SECTIONS = ("Positionals:", "Options:", "Subcommands:")
-READ_OPTION = "--read"  # Many commands have it, so the CLI page describes it in one section.
+OPTION_HEADINGS = ["Option", "Value", "Default", "Variable", "Description"]
+MIN_SHARING_COMMANDS = 3  # The CLI page describes an option only once if this many commands have it.
+
+Row = tuple[str, ...]
 
 
 @dataclasses.dataclass
@@ -121,60 +124,60 @@ def parse_option(entry: Entry) -> Option:
     return Option(entry.names, kind, default, variable[1] if variable else "", description)
 
 
-def option_row(entry: Entry) -> list[str]:
+def option_row(entry: Entry) -> Row:
     option = parse_option(entry)
-    description = "The [read level](#read-levels)." if READ_OPTION in option.names else prose(option.description)
-    return [
+    return (
         ", ".join(map(code, option.names)),
         code(option.kind),
         code(option.default),
         code(option.variable),
-        description.replace("\n", "<br>"),
-    ]
-
-
-def option_table(help_text: Help) -> list[str]:
-    entries = help_text.sections.get("Positionals", []) + help_text.sections.get("Options", [])
-    rows = [option_row(entry) for entry in entries if "--help" not in entry.names]
-    headings = ["Option", "Value", "Default", "Variable", "Description"]
-    used = [column for column in range(len(headings)) if any(row[column] for row in rows)]
-    return (
-        [table([headings[column] for column in used], ([row[column] for column in used] for row in rows))]
-        if rows
-        else []
+        prose(option.description).replace("\n", "<br>"),
     )
 
 
-def command_section(help_text: Help) -> list[str]:
-    blocks = [
-        f"{'###' if len(help_text.command) > 2 else '##'} {help_text.name}",
-        sentence(help_text.summary),
-        fenced(help_text.usage),
-        *option_table(help_text),
-    ]
-    if subcommands := help_text.sections.get("Subcommands"):
-        anchor = "-".join(help_text.command)
-        blocks.append(
-            table(
-                ["Command", "Description"],
-                (
-                    [f"[{code(entry.names[0])}](#{anchor}-{entry.names[0]})", prose(entry.description)]
-                    for entry in subcommands
-                ),
-            )
-        )
-    return blocks + ([fenced(help_text.footer)] if help_text.footer else [])
+def option_rows(help_text: Help, section: str) -> list[Row]:
+    return [option_row(entry) for entry in help_text.sections.get(section, []) if "--help" not in entry.names]
 
 
-def read_levels_section(commands: list[Help]) -> list[str]:
-    """Has one row for each set of commands that accept the same levels."""
-    groups: dict[str, list[str]] = {}
+def option_table(help_text: Help, shared: Container[Row] = ()) -> list[str]:
+    rows = option_rows(help_text, "Positionals") + option_rows(help_text, "Options")
+    rows = [row for row in rows if row not in shared]
+    used = [column for column in range(len(OPTION_HEADINGS)) if any(row[column] for row in rows)]
+    headings = [OPTION_HEADINGS[column] for column in used]
+    return [table(headings, ([row[column] for column in used] for row in rows))] if rows else []
+
+
+def shared_options(commands: list[Help]) -> dict[Row, list[str]]:
+    """Returns the options that several commands describe in the same words, each with the names of those commands."""
+    users: dict[Row, list[str]] = {}
     for command in commands:
-        for entry in command.sections.get("Options", []):
-            if READ_OPTION in entry.names:
-                groups.setdefault(parse_option(entry).description, []).append(code(" ".join(command.command[1:])))
-    rows = ([", ".join(names), prose(description)] for description, names in groups.items())
-    return ["## Read levels", table(["Commands", code(READ_OPTION)], rows)]
+        for row in option_rows(command, "Options"):
+            users.setdefault(row, []).append(code(" ".join(command.command[1:])))
+    return {row: names for row, names in sorted(users.items()) if len(names) >= MIN_SHARING_COMMANDS}
+
+
+def subcommand_index(help_text: Help) -> list[str]:
+    """A program gets a table. The sections of a group's few commands follow directly, so links suffice there."""
+    anchor = "-".join(help_text.command)
+    rows = [
+        (f"[{code(entry.names[0])}](#{anchor}-{entry.names[0]})", prose(entry.description))
+        for entry in help_text.sections.get("Subcommands", [])
+    ]
+    if not rows:
+        return []
+    if len(help_text.command) == 1:
+        return [table(["Command", "Description"], rows)]
+    return [f"Commands: {', '.join(link for link, _ in rows)}."]
+
+
+def command_section(help_text: Help, shared: Container[Row]) -> list[str]:
+    blocks = [f"{'###' if len(help_text.command) > 2 else '##'} {help_text.name}", sentence(help_text.summary)]
+    if "Positionals" in help_text.sections:  # Otherwise the usage only repeats the heading.
+        blocks.append(fenced(help_text.usage))
+    blocks += option_table(help_text, shared)
+    if names := [row[0] for row in option_rows(help_text, "Options") if row in shared]:
+        blocks.append(f"[Shared options](#shared-options): {', '.join(names)}.")
+    return blocks + subcommand_index(help_text) + ([fenced(help_text.footer)] if help_text.footer else [])
 
 
 def configuration_page(programs: Path) -> list[str]:
@@ -197,12 +200,14 @@ def cli_page(programs: Path) -> list[str]:
         *all_commands(programs, "quorate-inspect"),
         *all_commands(programs, "quorate-convert"),
     ]
+    shared = shared_options(commands)
     return [
         "# CLI reference",
         "This page lists every command of `quorate`, and of the offline tools [`quorate-inspect`](#quorate-inspect) "
         "and [`quorate-convert`](#quorate-convert). "
         "The options of `quorate` itself apply to all of its commands. The [CLI guide](../guides/cli.md) is an introduction, "
         "and [errors](errors.md) explains the exit codes.",
-        *(block for command in commands for block in command_section(command)),
-        *read_levels_section(commands),
+        *(block for command in commands for block in command_section(command, shared)),
+        "## Shared options",
+        table([*OPTION_HEADINGS, "Commands"], ([*row, ", ".join(names)] for row, names in shared.items())),
     ]
