@@ -184,9 +184,8 @@ def configuration_page(programs: Path) -> list[str]:
     server = read_help(programs, "quorated")
     return [
         "# Server configuration",
-        "This page lists every flag of the server, `quorated`. A setting comes from its flag, then from its environment "
-        "variable, then from the configuration file, where the key is the flag's name without `--`. "
-        "[Server behaviour](server.md#configuration-files) explains the syntax of the file.",
+        "This page lists every flag of the server, `quorated`. "
+        "[Server behaviour](server.md#configuration-files) explains the configuration file, and which setting wins.",
         "## Flags",
         *option_table(server),
         "## Examples, units and exit codes",
