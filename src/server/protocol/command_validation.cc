@@ -14,7 +14,7 @@
 #include "src/server/protocol/errors.h"
 #include "src/server/protocol/known_fields.h"
 #include "src/server/protocol/operations.h"
-#include "storage/state/commands/deferral.h"
+#include "storage/state/operation_traits.h"
 #include "storage/state/ranges/range_shape.h"
 
 namespace quorate::server {
@@ -279,7 +279,9 @@ Validation<wire::Error> ValidateOpening(const Command& command) {
 
 Validation<wire::Error> ValidateIdempotency(const Command& command) {
   if (!command.has_idempotency()) return {};
-  if (!storage::ReadsBeforeWriting(command) || command.has_opening()) {
+  const bool reads_first =
+      storage::TraitsOf(command).order == storage::OperationTraits::kReadsFirst;
+  if (!reads_first || command.has_opening()) {
     return Invalid(
         "an idempotency key applies only to writes of keys and leases, without `opening`");
   }

@@ -58,42 +58,6 @@ void UpdateChain(const wire::Command& command, const MutationContext& context, A
                           static_cast<std::int32_t>(std::clamp(balance, -limit, limit)));
 }
 
-bool ReadsBeforeWriting(const wire::Command& command) {
-  switch (command.operation_case()) {
-    case wire::Command::kPut:
-    case wire::Command::kDelete:
-    case wire::Command::kCompareAndSet:
-    case wire::Command::kIncrement:
-    case wire::Command::kAppend:
-    case wire::Command::kTouch:
-    case wire::Command::kTransaction:
-    case wire::Command::kDeleteRange:
-    case wire::Command::kRangeTransaction:
-    case wire::Command::kGrantLease:
-    case wire::Command::kKeepLease:
-    case wire::Command::kRevokeLease:
-      return true;
-    case wire::Command::kOpenSession:
-    case wire::Command::kKeepSession:
-    case wire::Command::kCloseSession:
-    case wire::Command::kEndSessions:
-    case wire::Command::kRevokeSessions:
-    case wire::Command::kExpire:
-    case wire::Command::kExpireLeases:
-    case wire::Command::kChangeAccess:
-    case wire::Command::kChangeHistory:
-    case wire::Command::kCompactHistory:
-    case wire::Command::kMaintainHistory:
-    case wire::Command::kUpdateBackups:
-    case wire::Command::kChangeGlobal:
-    case wire::Command::kUpdateNotices:
-    case wire::Command::kVerify:
-    case wire::Command::OPERATION_NOT_SET:
-      break;
-  }
-  return false;
-}
-
 Status PayForSession(const wire::Command& command, std::uint64_t id, const MutationContext& context,
                      Sessions& sessions, Applied& applied) {
   constexpr std::uint64_t kLast = std::numeric_limits<std::uint64_t>::max();

@@ -22,10 +22,8 @@ std::uint64_t AllowanceOf(const wire::Command& command, Features features,
 void UpdateChain(const wire::Command& command, const MutationContext& context, Applied& applied,
                  Sessions& sessions);
 
-// True if the operation changes nothing, not even in memory, before it has read all that it needs.
-bool ReadsBeforeWriting(const wire::Command& command);
-
-// Runs a step of that kind, which records its outcome in `applied`.
+// Runs a step that changes nothing, not even in memory, before it has read all that it needs. The
+// step records its outcome in `applied`.
 template <typename Step>
 Status RunOrDefer(const MutationContext& context, Applied& applied, const Step& step) {
   if (context.meter == nullptr) return step();

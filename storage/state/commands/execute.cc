@@ -22,52 +22,12 @@
 #include "storage/state/commands/execute_transaction.h"
 #include "storage/state/commands/execute_value.h"
 #include "storage/state/commands/idempotency.h"
+#include "storage/state/operation_traits.h"
 #include "storage/state/ranges/result_size.h"
 #include "storage/state/record_at_cursor.h"
 
 namespace quorate::storage {
 namespace {
-
-// The operations that have admission rules of their own.
-enum class OperationGroup : std::uint8_t { kSessions, kHistoryFeature, kOther };
-
-// The switches over the operation have no default, so that the compiler reports a missing one.
-OperationGroup GroupOf(const wire::Command& command) {
-  switch (command.operation_case()) {
-    case wire::Command::kOpenSession:
-    case wire::Command::kKeepSession:
-    case wire::Command::kCloseSession:
-    case wire::Command::kEndSessions:
-    case wire::Command::kRevokeSessions:
-      return OperationGroup::kSessions;
-    case wire::Command::kRangeTransaction:
-    case wire::Command::kChangeHistory:
-    case wire::Command::kCompactHistory:
-    case wire::Command::kMaintainHistory:
-    case wire::Command::kGrantLease:
-    case wire::Command::kKeepLease:
-    case wire::Command::kRevokeLease:
-    case wire::Command::kExpireLeases:
-      return OperationGroup::kHistoryFeature;
-    case wire::Command::kPut:
-    case wire::Command::kDelete:
-    case wire::Command::kCompareAndSet:
-    case wire::Command::kIncrement:
-    case wire::Command::kAppend:
-    case wire::Command::kTouch:
-    case wire::Command::kTransaction:
-    case wire::Command::kDeleteRange:
-    case wire::Command::kExpire:
-    case wire::Command::kChangeAccess:
-    case wire::Command::kUpdateBackups:
-    case wire::Command::kChangeGlobal:
-    case wire::Command::kUpdateNotices:
-    case wire::Command::kVerify:
-    case wire::Command::OPERATION_NOT_SET:
-      break;
-  }
-  return OperationGroup::kOther;
-}
 
 using KeyHeads = std::vector<std::pair<std::string, RecordHead>>;
 
@@ -175,14 +135,14 @@ Outcome OutcomeOnOlderMembers(const AccessPolicy* access) {
   return access != nullptr && access->enforced ? Outcome::kDenied : Outcome::kRejected;
 }
 
-// For the operations outside OperationGroup::kHistoryFeature.
+// For the operations outside OperationTraits::kHistoryFeature.
 bool IsKnownToAllMembers(const wire::Command& command, Features features) {
   if (command.has_update_backups()) return features.Has(raft::feature::kBackupRecords);
   return features.Has(raft::feature::kGlobalPrefixes) ||
          !(command.has_change_global() || command.has_update_notices());
 }
 
-// Returns kDone if a command of OperationGroup::kHistoryFeature may be executed.
+// Returns kDone if a command of OperationTraits::kHistoryFeature may be executed.
 Outcome AdmitHistoryFeature(const wire::Command& command, const Beside& beside,
                             const AccessPolicy* access) {
   if (!beside.features.Has(raft::feature::kHistory)) return OutcomeOnOlderMembers(access);
@@ -260,6 +220,7 @@ void ExecuteHistoryChange(wire::ChangeHistory change, const MutationContext& con
   history.Change(change, context.keys, applied);
 }
 
+// The switch has no default, so the compiler reports a missing operation.
 Status Dispatch(const wire::Command& command, const MutationContext& context, const Beside& beside,
                 const AccessPolicy* access, Applied& applied) {
   switch (command.operation_case()) {
@@ -355,7 +316,8 @@ Status ExecuteIdempotent(const wire::Command& command, const MutationContext& co
 // Permissions are checked again here, because they may have changed since the request was admitted.
 Status ExecuteIfAllowed(const wire::Command& command, const MutationContext& context,
                         const Beside& beside, const AccessPolicy* access, Applied& applied) {
-  if (GroupOf(command) == OperationGroup::kHistoryFeature) {
+  const OperationTraits traits = TraitsOf(command);
+  if (traits.group == OperationTraits::kHistoryFeature) {
     applied.outcome = AdmitHistoryFeature(command, beside, access);
     if (applied.outcome != Outcome::kDone) return {};
   } else if (!IsKnownToAllMembers(command, beside.features)) {
@@ -366,7 +328,7 @@ Status ExecuteIfAllowed(const wire::Command& command, const MutationContext& con
     return {};
   }
   const auto dispatch = [&] { return Dispatch(command, context, beside, access, applied); };
-  if (!ReadsBeforeWriting(command)) return dispatch();
+  if (traits.order != OperationTraits::kReadsFirst) return dispatch();
   if (command.has_idempotency() && context.features.Has(raft::feature::kIdempotencyKeys)) {
     return ExecuteIdempotent(command, context, applied, dispatch);
   }
@@ -461,7 +423,7 @@ Status ExecuteOnce(const wire::Command& command, const MutationContext& context,
     return ExecuteOpening(command, context, beside, access, applied);
   }
   if (!command.has_session()) return ExecuteIfAllowed(command, context, beside, access, applied);
-  if (IsSessionOperation(command) || command.has_expire()) {
+  if (TraitsOf(command).group == OperationTraits::kSessions || command.has_expire()) {
     applied.outcome = Outcome::kRejected;
     return {};
   }
@@ -537,10 +499,6 @@ Applied NewApplied(const raft::Entry& entry) {
 }
 
 }  // namespace
-
-bool IsSessionOperation(const wire::Command& command) {
-  return GroupOf(command) == OperationGroup::kSessions;
-}
 
 const wire::Command* ParseEntry(const raft::Entry& entry, wire::Command& scratch) {
   const bool parsed =

@@ -63,7 +63,4 @@ const wire::Command* ParseEntry(const raft::Entry& entry, wire::Command& scratch
 Result<Applied> Execute(const raft::Entry& entry, const wire::Command* command, KeySpace& keys,
                         const Beside& beside);
 
-// Opens, keeps, closes, ends or revokes sessions: a command about them, where others may be of one.
-bool IsSessionOperation(const wire::Command& command);
-
 }  // namespace quorate::storage

@@ -5,6 +5,7 @@
 
 #include "client/proto/field_cursor.h"
 #include "client/proto/field_tags.h"
+#include "storage/state/operation_traits.h"
 #include "storage/state/ranges/command_parts.h"
 #include "storage/state/ranges/range_compare.h"
 
@@ -18,39 +19,7 @@ constexpr int kMaxPredictedCompares = 256;
 bool ReadsOnlyItsParts(const wire::Command& command) {
   if (command.has_opening()) return false;      // a failed opening write closes its session
   if (command.has_idempotency()) return false;  // it reads rows
-  switch (command.operation_case()) {
-    case wire::Command::kPut:
-    case wire::Command::kDelete:
-    case wire::Command::kCompareAndSet:
-    case wire::Command::kIncrement:
-    case wire::Command::kAppend:
-    case wire::Command::kTouch:
-    case wire::Command::kTransaction:
-    case wire::Command::kRangeTransaction:
-    case wire::Command::kKeepSession:
-    case wire::Command::kUpdateNotices:
-      return true;
-    case wire::Command::kDeleteRange:
-    case wire::Command::kOpenSession:
-    case wire::Command::kCloseSession:
-    case wire::Command::kEndSessions:
-    case wire::Command::kRevokeSessions:
-    case wire::Command::kExpire:
-    case wire::Command::kGrantLease:
-    case wire::Command::kKeepLease:
-    case wire::Command::kRevokeLease:
-    case wire::Command::kExpireLeases:
-    case wire::Command::kChangeAccess:
-    case wire::Command::kChangeHistory:
-    case wire::Command::kCompactHistory:
-    case wire::Command::kMaintainHistory:
-    case wire::Command::kChangeGlobal:
-    case wire::Command::kUpdateBackups:
-    case wire::Command::kVerify:
-    case wire::Command::OPERATION_NOT_SET:
-      break;
-  }
-  return false;
+  return TraitsOf(command).reads == OperationTraits::kReadsParts;
 }
 
 bool AnyUsesValues(const auto& parts) {
