@@ -8,6 +8,7 @@
 #include "storage/state/commands/leases/lease_rights.h"
 #include "storage/state/commands/leases/leases.h"
 #include "storage/state/commands/sessions/session_usage.h"
+#include "storage/state/ranges/command_parts.h"
 #include "storage/state/ranges/gap_skipping_state.h"
 #include "storage/state/ranges/range_shape.h"
 
@@ -126,8 +127,8 @@ class WorkBound {
   void AddPut(const wire::Put& put);
   void AddTransaction(const wire::Transaction& transaction);
   void AddRangeTransaction(const wire::RangeTransaction& transaction);
-  void AddRangeOperation(const wire::RangeOperation& operation, RangeParts& parts);
-  void AddVisit(const wire::KeyRange& range, bool past, RangeParts& parts) const;
+  void AddRangePart(const storage::Part& part, RangeParts& parts);
+  void AddVisit(const storage::Part& part, RangeParts& parts) const;
   void AddEndOfSessions(std::uint64_t keys, std::uint64_t result_rows);
   void AddEndOfLeases(std::uint64_t leases);
   void AddAccessChange(const wire::ChangeAccess& change);
@@ -188,17 +189,18 @@ void WorkBound::AddTransaction(const wire::Transaction& transaction) {
   work_.Write(most.rows_written, most.bytes_written);
 }
 
-void WorkBound::AddVisit(const wire::KeyRange& range, bool past, RangeParts& parts) const {
+void WorkBound::AddVisit(const storage::Part& part, RangeParts& parts) const {
+  const bool past = part.as_of.has_value();
   ++parts.count;
-  parts.visited.Add(range.has_last() ? Visit() : One(range.first()), Visit());
-  if (range.has_last() || past) ++parts.cursors;
+  parts.visited.Add(part.last ? Visit() : One(part.key), Visit());
+  if (part.last || past) ++parts.cursors;
   parts.reads_past = parts.reads_past || past;
-  parts.scans_past = parts.scans_past || (past && range.has_last());
+  parts.scans_past = parts.scans_past || (past && part.last);
 }
 
-void WorkBound::AddRangeOperation(const wire::RangeOperation& operation, RangeParts& parts) {
-  if (operation.has_put()) {
-    const wire::RangePut& put = operation.put();
+void WorkBound::AddRangePart(const storage::Part& part, RangeParts& parts) {
+  if (part.range_put != nullptr) {
+    const wire::RangePut& put = *part.range_put;
     const Records record = One(put.key());
     ++parts.count;
     parts.visited.Add(record, Visit());
@@ -212,33 +214,22 @@ void WorkBound::AddRangeOperation(const wire::RangeOperation& operation, RangePa
     if (put.lease() != 0) FindLeases(1);
     WriteNames(record, storage::IsUpdate(put) || put.keep_expiry() || put.attach() ? 5 : 4);
     work_.Write(0, put.value().size());
-  } else if (operation.has_delete_()) {
-    const wire::KeyRange& range = operation.delete_().range();
-    AddVisit(range, /*past=*/false, parts);
-    parts.deletes_range = parts.deletes_range || range.has_last();
-    if (facts_.history.Covers(range.first())) parts.replaced.Add(One(range.first()), Visit());
-    WriteNames(One(range.first()), 3);
+  } else if (part.verb == storage::Part::kDelete) {
+    AddVisit(part, parts);
+    parts.deletes_range = parts.deletes_range || part.last;
+    if (facts_.history.Covers(part.key)) parts.replaced.Add(One(part.key), Visit());
+    WriteNames(One(part.key), 3);
   } else {
-    const wire::RangeRead& read = operation.read();
-    AddVisit(read.range(), read.as_of() != 0, parts);
-    // It may also visit a staged write, or an earlier version.
-    parts.visited.Add(One(read.range().first()), Visit());
+    AddVisit(part, parts);
+    // A read may also visit a staged write, or an earlier version.
+    if (part.verb == storage::Part::kRead) parts.visited.Add(One(part.key), Visit());
   }
 }
 
 // Counts the parts of both branches.
 void WorkBound::AddRangeTransaction(const wire::RangeTransaction& transaction) {
   RangeParts parts;
-  storage::AllParts(
-      transaction,
-      [&](const wire::RangeCompare& compare) {
-        AddVisit(compare.range(), compare.has_unchanged_since(), parts);
-        return true;
-      },
-      [&](const wire::RangeOperation& operation) {
-        AddRangeOperation(operation, parts);
-        return true;
-      });
+  storage::ForEachPart(transaction, [&](const storage::Part& part) { AddRangePart(part, parts); });
   Read(parts.visited);
   work_.Read(2 * parts.cursors, 0);
   // A read of the past reads the current record twice, and then the earlier one.
@@ -401,7 +392,6 @@ std::set<std::uint64_t> LeasesUsedBy(const wire::Command& command) {
   std::set<std::uint64_t> ids;
   const auto add = [&ids](std::uint64_t id) {
     if (id != 0) ids.insert(id);
-    return true;
   };
   add(command.keep_lease().id());
   add(command.put().lease());
@@ -409,9 +399,8 @@ std::set<std::uint64_t> LeasesUsedBy(const wire::Command& command) {
   for (const auto* branch : {&command.transaction().then(), &command.transaction().otherwise()}) {
     for (const wire::Operation& operation : *branch) add(operation.put().lease());
   }
-  storage::AllParts(
-      command.range_transaction(), [](const wire::RangeCompare&) { return true; },
-      [&](const wire::RangeOperation& operation) { return add(operation.put().lease()); });
+  storage::ForEachPart(command.range_transaction(),
+                       [&](const storage::Part& part) { add(part.lease); });
   return ids;
 }
 

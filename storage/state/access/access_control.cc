@@ -9,7 +9,7 @@
 #include "client/proto/access_basis.h"
 #include "client/proto/limits.h"
 #include "storage/state/access/grant_index.h"
-#include "storage/state/ranges/range_shape.h"
+#include "storage/state/ranges/command_parts.h"
 
 namespace quorate::storage {
 namespace {
@@ -31,9 +31,8 @@ bool AnyRole(const AccessPolicy& access, std::string_view user, const Predicate&
   });
 }
 
-bool ContainsKeyRange(const UserKeys& keys, const wire::KeyRange& range) {
-  return range.has_last() ? keys.Contains(range.first(), range.last())
-                          : keys.Contains(range.first());
+bool ContainsPart(const UserKeys& keys, const Part& part) {
+  return part.last ? keys.Contains(part.key, *part.last) : keys.Contains(part.key);
 }
 
 std::string AccessRowName(std::string_view prefix, std::string_view name) {
@@ -143,27 +142,12 @@ bool AccessPolicy::AllowsRangeTransaction(std::string_view user,
                                           const wire::RangeTransaction& transaction) const {
   const UserKeys reading(grants(), user, Permission::kRead);
   const UserKeys writing(grants(), user, Permission::kWrite);
-  const auto allows_compare = [&](const wire::RangeCompare& compare) {
-    return ContainsKeyRange(reading, compare.range());
+  const auto is_denied = [&](const Part& part) {
+    const bool reads = !part.writes() || part.returns_values || part.verb == Part::kIncrement;
+    return (part.writes() && !ContainsPart(writing, part)) ||
+           (reads && !ContainsPart(reading, part));
   };
-  const auto allows_operation = [&](const wire::RangeOperation& operation) {
-    const wire::RangePut& put = operation.put();
-    const wire::RangeDelete& deletion = operation.delete_();
-    const bool put_reads = put.return_previous() || put.update() == wire::RangePut::INCREMENT;
-    switch (operation.operation_case()) {
-      case wire::RangeOperation::kPut:
-        return writing.Contains(put.key()) && (!put_reads || reading.Contains(put.key()));
-      case wire::RangeOperation::kDelete:
-        return ContainsKeyRange(writing, deletion.range()) &&
-               (!deletion.return_previous() || ContainsKeyRange(reading, deletion.range()));
-      case wire::RangeOperation::kRead:
-      case wire::RangeOperation::kTransaction:  // AllParts() passes its contents instead
-      case wire::RangeOperation::OPERATION_NOT_SET:
-        break;
-    }
-    return ContainsKeyRange(reading, operation.read().range());
-  };
-  return HasUser(user) && AllParts(transaction, allows_compare, allows_operation);
+  return HasUser(user) && !AnyPart(transaction, is_denied);
 }
 
 template <typename Message>

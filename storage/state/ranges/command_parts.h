@@ -29,6 +29,9 @@ struct Part {
   bool returns_values = false;
   bool uses_values = false;  // and not only the heads and sizes of the records
   bool blind = false;        // a put that reads the old record only if the key has history
+  // The message of a put or comparison in a range transaction, for the fields that only it has.
+  const wire::RangePut* range_put = nullptr;
+  const wire::RangeCompare* range_compare = nullptr;
 };
 
 // A put with a TTL reads the old record, so that frequent renewals leave no stale deadline rows.
@@ -63,6 +66,7 @@ inline Part Of(const wire::Put& put) {
 inline Part Of(const wire::RangePut& put) {
   static_assert(wire::RangePut::Update_MAX == wire::RangePut::TOUCH, "a new update needs a verb");
   Part part = OfPut(put, put.return_previous(), UsesValues(put));
+  part.range_put = &put;
   if (put.update() == wire::RangePut::INCREMENT) part.verb = Part::kIncrement;
   if (put.update() == wire::RangePut::APPEND) part.verb = Part::kAppend;
   if (put.update() == wire::RangePut::TOUCH) part.verb = Part::kTouch;
@@ -101,6 +105,7 @@ bool AnyPart(const wire::Compare& compare, const auto& holds) {
 
 bool AnyPart(const wire::RangeCompare& compare, const auto& holds) {
   Part part = command_parts::OfRange(Part::kCompare, compare.range(), false, UsesValues(compare));
+  part.range_compare = &compare;
   if (compare.has_unchanged_since()) part.as_of = compare.unchanged_since();
   return holds(part);
 }
@@ -203,8 +208,8 @@ bool AnyPart(const wire::Command& command, const auto& holds) {
   return false;
 }
 
-void ForEachPart(const wire::Command& command, const auto& visit) {
-  AnyPart(command, [&visit](const Part& part) {
+void ForEachPart(const auto& message, const auto& visit) {
+  AnyPart(message, [&visit](const Part& part) {
     visit(part);
     return false;
   });

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/proto/limits.h"
+#include "storage/state/ranges/command_parts.h"
 
 namespace quorate::storage {
 namespace {
@@ -223,25 +224,20 @@ bool Contains(const wire::KeyRange& range, std::string_view key) {
 }
 
 bool NeedsRangeUpdates(const wire::RangeTransaction& transaction) {
-  return !AllParts(
-      transaction,
-      [](const wire::RangeCompare& compare) {
-        return !compare.has_number() && !compare.or_absent();
-      },
-      [](const wire::RangeOperation& operation) {
-        const wire::RangePut& put = operation.put();
-        return !IsUpdate(put) && !put.keep_expiry() && !put.attach();
-      });
+  return AnyPart(transaction, [](const Part& part) {
+    if (const wire::RangeCompare* compare = part.range_compare) {
+      return compare->has_number() || compare->or_absent();
+    }
+    const wire::RangePut* put = part.range_put;
+    return put != nullptr && (IsUpdate(*put) || put->keep_expiry() || put->attach());
+  });
 }
 
 std::size_t CountAttachingPuts(const wire::RangeTransaction& transaction) {
   std::size_t count = 0;
-  AllParts(
-      transaction, [](const wire::RangeCompare&) { return true; },
-      [&count](const wire::RangeOperation& operation) {
-        if (operation.put().attach()) ++count;
-        return true;
-      });
+  ForEachPart(transaction, [&count](const Part& part) {
+    if (part.attaches) ++count;
+  });
   return count;
 }
 

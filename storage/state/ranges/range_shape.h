@@ -58,24 +58,4 @@ struct ShapeError {
 // does not look for unknown fields.
 Validation<ShapeError> ValidateShape(const wire::RangeTransaction& transaction);
 
-// Returns true if `on_compare` and `on_operation` do so for all comparisons and operations, in both
-// branches and at every depth. `on_operation` does not receive the nested transactions themselves.
-// The Protobuf parser limits the depth of the recursion.
-template <typename OnCompare, typename OnOperation>
-bool AllParts(const wire::RangeTransaction& transaction, const OnCompare& on_compare,
-              const OnOperation& on_operation) {
-  for (const wire::RangeCompare& compare : transaction.compare()) {
-    if (!on_compare(compare)) return false;
-  }
-  for (const auto* branch : {&transaction.then(), &transaction.otherwise()}) {
-    for (const wire::RangeOperation& operation : *branch) {
-      const bool holds = operation.has_transaction()
-                             ? AllParts(operation.transaction(), on_compare, on_operation)
-                             : on_operation(operation);
-      if (!holds) return false;
-    }
-  }
-  return true;
-}
-
 }  // namespace quorate::storage
