@@ -4,26 +4,13 @@
 #include <map>
 #include <utility>
 
+#include "client/proto/declaration.h"
+
 namespace quorate::etcd_api::gateway {
 namespace {
 
-// One declaration of the schema. A message has only `scope`, and an enum value has no `type`.
-struct Declaration {
-  std::string_view scope;
-  std::string_view type{};
-  std::string_view name{};
-  std::uint32_t number = 0;
-  bool repeated = false;
-};
-
-constexpr Declaration kDeclarations[] = {
-#define QUORATE_MESSAGE(scope) {scope},
-#define QUORATE_FIELD(scope, type, name, number, repeated) {scope, type, name, number, repeated},
-#define QUORATE_ENUM_VALUE(scope, name, number) {scope, {}, name, number},
+constexpr wire::Declaration kDeclarations[] = {
 #include "src/etcd_api/gateway/schema.inc"
-#undef QUORATE_MESSAGE
-#undef QUORATE_FIELD
-#undef QUORATE_ENUM_VALUE
 };
 
 constexpr std::pair<std::string_view, FieldKind> kScalarKinds[] = {
@@ -44,15 +31,15 @@ std::string ToCamelCase(std::string_view name) {
 class Schema {
  public:
   Schema() {
-    for (const Declaration& row : kDeclarations) {
-      if (row.name.empty()) {
+    for (const wire::Declaration& row : kDeclarations) {
+      if (row.is_message()) {
         messages_.try_emplace(row.scope);
-      } else if (row.type.empty()) {
+      } else if (!row.is_field()) {
         enums_[row.scope].push_back({row.name, row.number});
       }
     }
-    for (const Declaration& row : kDeclarations) {
-      if (!row.type.empty()) messages_.at(row.scope).fields.push_back(MakeField(row));
+    for (const wire::Declaration& row : kDeclarations) {
+      if (row.is_field()) messages_.at(row.scope).fields.push_back(MakeField(row));
     }
   }
 
@@ -63,7 +50,7 @@ class Schema {
 
  private:
   // Throws if the schema uses a type that FieldKind lacks.
-  Field MakeField(const Declaration& row) const {
+  Field MakeField(const wire::Declaration& row) const {
     Field field{row.name, ToCamelCase(row.name), row.number, row.repeated};
     for (const auto& [name, kind] : kScalarKinds) {
       if (name == row.type) field.kind = kind;

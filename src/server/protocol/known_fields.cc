@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "client/proto/declaration.h"
 #include "client/proto/field_cursor.h"
 
 namespace quorate::server {
@@ -22,23 +23,8 @@ constexpr std::string_view kLeaderOnly[] = {
     "UpdateNotices.open", "UpdateNotices.close",
 };
 
-// One declaration of the schema. A message has only `scope`.
-struct Declaration {
-  std::string_view scope;
-  std::string_view type{};
-  std::string_view name{};
-  std::uint64_t number = 0;
-  bool repeated = false;
-};
-
-constexpr Declaration kDeclarations[] = {
-#define QUORATE_MESSAGE(scope) {scope},
-#define QUORATE_FIELD(scope, type, name, number, repeated) {scope, type, name, number, repeated},
-#define QUORATE_ENUM_VALUE(scope, name, number)
+constexpr wire::Declaration kDeclarations[] = {
 #include "src/server/protocol/command_schema.inc"
-#undef QUORATE_MESSAGE
-#undef QUORATE_FIELD
-#undef QUORATE_ENUM_VALUE
 };
 
 struct Field {
@@ -50,7 +36,7 @@ struct Field {
 using Message = std::vector<Field>;
 using Schema = std::map<std::string, Message, std::less<>>;
 
-void AddField(const Declaration& row, Schema& schema) {
+void AddField(const wire::Declaration& row, Schema& schema) {
   const std::string scope(row.scope);
   if (std::ranges::count(kLeaderOnly, scope + '.' + std::string(row.name)) != 0) return;
   auto type = schema.find(scope + '.' + std::string(row.type));
@@ -68,9 +54,11 @@ void AddField(const Declaration& row, Schema& schema) {
 
 Schema BuildSchema() {
   Schema schema;
-  for (const Declaration& row : kDeclarations) schema.try_emplace(std::string(row.scope));
-  for (const Declaration& row : kDeclarations) {
-    if (!row.name.empty()) AddField(row, schema);
+  for (const wire::Declaration& row : kDeclarations) {
+    if (row.is_message()) schema.try_emplace(std::string(row.scope));
+  }
+  for (const wire::Declaration& row : kDeclarations) {
+    if (row.is_field()) AddField(row, schema);
   }
   return schema;
 }
