@@ -1,6 +1,7 @@
 // The arguments of a call, with one type per kind of request. net/codec.cc encodes them.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -30,15 +31,13 @@ struct WriteRequest {
 };
 
 struct OpenSessionRequest {
-  std::string command{};  // an encoded wire::Command
-  SessionOptions options{};
+  // The last two forms are opening writes, which also execute the session's first transaction.
+  enum Form : std::uint8_t { kOpenOnly, kWithTransaction, kWithRangeTransaction };
 
-  // For an opening write, which opens the session and executes its first transaction.
-  std::string token{};             // empty: there is no opening write
-  std::string opening_write{};     // an encoded wire::Command
-  std::string range_opening{};     // the same with a range transaction
-  bool use_opening_write = false;  // instead of `command`, because the node supports it
-  bool use_range_opening = false;  // instead of both
+  std::array<std::string, 3> commands{};  // an encoded wire::Command for each form
+  SessionOptions options{};
+  std::string token{};    // empty: there is no opening write
+  Form form = kOpenOnly;  // of the latest attempt
   bool sent_opening_write = false;
 };
 
@@ -117,8 +116,7 @@ inline std::string_view BodyOf(const AnyRequest& request) {
   if (const auto* write = std::get_if<WriteRequest>(&request)) return write->command;
   if (const auto* get = std::get_if<GetRequest>(&request)) return get->key;
   if (const auto* open = std::get_if<OpenSessionRequest>(&request)) {
-    if (open->use_range_opening) return open->range_opening;
-    return open->use_opening_write ? open->opening_write : open->command;
+    return open->commands[open->form];
   }
   if (const auto* observe = std::get_if<ObserveRequest>(&request)) return observe->document;
   return {};

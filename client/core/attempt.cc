@@ -35,6 +35,13 @@ Validation<ErrorPtr> ValidateScanAt(const ScanRequest& scan, const Node& node) {
                             "the scan cursor was already used, or has expired: restart the scan"));
 }
 
+OpenSessionRequest::Form ChooseForm(const OpenSessionRequest& open, const Node& node) {
+  using enum OpenSessionRequest::Form;
+  if (open.token.empty() || node.feature_version < wire::kOpeningVersion) return kOpenOnly;
+  return node.cluster_feature_version < wire::kRangeOpeningVersion ? kWithTransaction
+                                                                   : kWithRangeTransaction;
+}
+
 }  // namespace
 
 Validation<ErrorPtr> ValidateDestination(const Call& call, const Node& node) {
@@ -84,10 +91,8 @@ void PrepareAttempt(Call& call, const Node& node, TimePoint now) {
     AppendSessionRef(command, session);
   }
   if (auto* open = std::get_if<OpenSessionRequest>(&call.request)) {
-    open->use_opening_write = !open->token.empty() && node.feature_version >= wire::kOpeningVersion;
-    open->use_range_opening =
-        open->use_opening_write && node.cluster_feature_version >= wire::kRangeOpeningVersion;
-    open->sent_opening_write = open->sent_opening_write || open->use_opening_write;
+    open->form = ChooseForm(*open, node);
+    if (open->form != OpenSessionRequest::kOpenOnly) open->sent_opening_write = true;
   }
   if (call.continues_scan()) {
     auto& scan = std::get<ScanRequest>(call.request);

@@ -311,7 +311,7 @@ bool Codec::Take(const Call& call, const wire::Frame& frame, TransactionReply& o
 // Only the result of a plain OpenSession has a TTL. A retry receives the first attempt's result, so
 // the reply shows which kind of transaction was executed.
 bool Codec::Take(const Call& call, const wire::Frame& frame, OpenedSession& out) const {
-  if (!std::get<OpenSessionRequest>(call.request).use_opening_write) return true;
+  if (std::get<OpenSessionRequest>(call.request).form == OpenSessionRequest::kOpenOnly) return true;
   wire::WriteResult result;
   if (!ParseBody(frame, result)) return false;
   if (result.ttl_us() != 0) return true;

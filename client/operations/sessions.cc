@@ -56,9 +56,9 @@ internal::CallPtr AsyncCalls::MakeOpenSession(const SessionOptions& options, con
     return call;
   }
   call->request = internal::OpenSessionRequest{
-      .command = internal::EncodeCommand(
+      .commands = {internal::EncodeCommand(
           wire::Command::kOpenSessionFieldNumber,
-          {{wire::OpenSession::kTtlUsFieldNumber, static_cast<std::uint64_t>(ttl_us)}}),
+          {{wire::OpenSession::kTtlUsFieldNumber, static_cast<std::uint64_t>(ttl_us)}})},
       .options = options};
   return call;
 }
@@ -91,9 +91,9 @@ void AddOpeningWrite(Call& call, const Transaction& first, const RangeTransactio
   opening.set_token(open->token);
   opening.set_or_open_only(true);
   const std::string suffix = command.SerializeAsString();  // fields may come in any order
-  open->opening_write = *std::move(encoded) + suffix;
-  open->range_opening = *std::move(with_ranges) + suffix;
-  open->use_opening_write = true;
+  open->commands[OpenSessionRequest::kWithTransaction] = *std::move(encoded) + suffix;
+  open->commands[OpenSessionRequest::kWithRangeTransaction] = *std::move(with_ranges) + suffix;
+  open->form = OpenSessionRequest::kWithTransaction;
 }
 
 CallPtr MakeKeepSessionCall(const std::shared_ptr<SessionState>& session) {

@@ -92,8 +92,7 @@ internal::ComposedOperationPtr<WriteReply> AsyncCalls::MakeProclaim(const Electe
                                                                     std::string_view value,
                                                                     const CallOptions& o) {
   const Compare held = leader.Held();
-  Change put = Change::Put(internal::ProclaimedValueKey(held.key), std::string(value));
-  put.attach = true;
+  Change put = internal::PutAttached(internal::ProclaimedValueKey(held.key), value);
   internal::CallPtr call =
       MakeExecute({.when = {held}, .then = {std::move(put)}}, {.timeout = o.timeout,
                                                                .session = leader.session(),

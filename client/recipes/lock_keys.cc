@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <utility>
 
 #include "client/common/fnv.h"
 #include "client/proto/limits.h"
@@ -60,6 +61,12 @@ Range RangeOfLock(std::string_view lock) {
 
 Range RangeSpanning(std::string_view one, std::string_view other) {
   return {.first = std::string(std::min(one, other)), .last = KeyAfter(std::max(one, other))};
+}
+
+Change PutAttached(std::string key, std::string_view value) {
+  Change put = Change::Put(std::move(key), std::string(value));
+  put.attach = true;
+  return put;
 }
 
 }  // namespace quorate::internal

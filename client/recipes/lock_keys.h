@@ -15,6 +15,7 @@
 #include <string_view>
 
 #include "quorate/read.h"
+#include "quorate/write.h"
 
 namespace quorate::internal {
 
@@ -35,5 +36,8 @@ Range RangeOfLock(std::string_view lock);
 
 // The smallest range that contains both keys.
 Range RangeSpanning(std::string_view one, std::string_view other);
+
+// Writes a key that is deleted when the session ends.
+Change PutAttached(std::string key, std::string_view value);
 
 }  // namespace quorate::internal

@@ -23,12 +23,6 @@ std::string LastWaiterKey(std::string_view lock) {
   return WaiterPrefix(lock).append("last");
 }
 
-Change PutAttached(std::string key, std::string_view value) {
-  Change put = Change::Put(std::move(key), std::string(value));
-  put.attach = true;
-  return put;
-}
-
 }  // namespace
 
 // Tickets consist of hexadecimal digits, so they sort before the `last` key.
