@@ -2,8 +2,6 @@
 
 #include <fcntl.h>
 
-#include <boost/asio/buffer.hpp>
-#include <boost/asio/write.hpp>
 #include <cstring>
 #include <utility>
 
@@ -370,24 +368,16 @@ void Connection::CheckSilence() {
 
 void Connection::CheckSocketForProgress(TimePoint now) {
   if (now - last_heard_ < kSilenceCheckInterval) return;
-  if (const tls::PipeEnd* pipe = stream_.pipe()) {
-    if (pipe->has_input()) silence_.OnReceived();
-    return;
-  }
-  const auto counters = portability::ReadTcpCounters(stream_.socket().native_handle());
+  const auto counters = stream_.ReadTcpCounters();
   // Unread bytes show that this process was the slow one.
-  error_code ignored;
-  if (stream_.socket().available(ignored) > 0) return silence_.OnReceived();
+  if (stream_.has_input()) return silence_.OnReceived();
   if (!packets_.Advanced(counters, gets_receipts_)) return;
   last_received_ = last_heard_ = last_transfer_ = now;
   silence_.OnReceived();
 }
 
 bool Connection::IsReceiving() const {
-  if (in_end_ > in_begin_) return true;
-  if (const tls::PipeEnd* pipe = stream_.pipe()) return pipe->has_input();
-  error_code ignored;
-  return stream_.has_partial_record() || stream_.socket().available(ignored) > 0;
+  return in_end_ > in_begin_ || stream_.has_partial_record() || stream_.has_input();
 }
 
 bool Connection::SeemsDead(TimePoint now) const {
@@ -421,9 +411,7 @@ void Connection::BreakIfDead(TimePoint now) {
   const TimePoint proof_due = awaits_tcp ? now - (now - silence_.pinged_at()) / 2 : now;
   if (!silence_probe_->ProvesConnectionDead(proof_due)) return silence_probe_->DialIfDue(now);
   // After an orderly close, TCP could still deliver these requests, behind their successors.
-  error_code ignored;
-  stream_.socket().set_option(asio::socket_base::linger(true, 0), ignored);
-  if (tls::PipeEnd* pipe = stream_.pipe()) pipe->Reset();
+  stream_.Reset();
   CloseSocket();
   owner_.OnBroken(*this, {.code = ErrorCode::kConnectionLost,
                           .text = "answers only on new connections",
@@ -443,77 +431,39 @@ void Connection::ScheduleFlush() {
 
 void Connection::Flush() {
   if (state_ == State::kBroken || write_active_ || out_.empty()) return;
-  if (stream_.pipe() != nullptr) return FlushToPipe();
-  writing_.swap(out_);
   error_code error;
-  const std::size_t written = stream_.write_some(writing_.data(), writing_.size(), error);
-  if (error && error != asio::error::would_block) {
-    return Break(ErrorCode::kConnectionLost, stream_.DescribeError(error));
-  }
-  if (!error && written == writing_.size()) {
-    stream_handed_over_ = stream_queued_;
-    return Empty(writing_);
-  }
-  FlushRest(error ? 0 : written);
+  const std::size_t sent = stream_.SendBuffer(out_, written_, error);
+  if (sent > 0 || !error) stream_handed_over_ = stream_queued_;
+  out_.empty() ? Empty(out_) : writing_.swap(out_);
+  AfterSend(error);
 }
 
-void Connection::FlushRest(std::size_t written) {
-  write_active_ = true;
-  stream_handed_over_ = stream_queued_;
-  asio::async_write(stream_, asio::buffer(writing_) + written,
-                    [self = shared_from_this()](const error_code& failed, std::size_t) {
-                      const auto keep = self->guard_.lock();
-                      if (!keep || self->state_ == State::kBroken) return;
-                      if (failed) {
-                        return self->Break(ErrorCode::kConnectionLost,
-                                           self->stream_.DescribeError(failed));
-                      }
-                      self->write_active_ = false;
-                      Empty(self->writing_);
-                      self->Flush();
-                    });
+void Connection::FlushRest() {
+  error_code error;
+  stream_.SendBuffer(writing_, written_, error);
+  if (writing_.empty()) Empty(writing_);
+  AfterSend(error);
 }
 
-void Connection::FlushToPipe() {
-  tls::PipeEnd& pipe = *stream_.pipe();
-  if (pipe.TrySend(out_)) {
-    stream_handed_over_ = stream_queued_;
-    Empty(out_);
-  }
-  pipe_backlog_ = pipe.backlog();
-  if (pipe_backlog_ == 0 && out_.empty()) return;
-  write_active_ = true;
-  pipe.Await(tls::PipeEnd::Event::kRoom, weak_from_this(), [this] {
-    write_active_ = false;
-    pipe_backlog_ = 0;
-    if (const auto keep = guard_.lock()) Flush();
+void Connection::AfterSend(const error_code& error) {
+  if (error) return Break(ErrorCode::kConnectionLost, stream_.DescribeError(error));
+  pipe_backlog_ = stream_.backlog();
+  write_active_ = !writing_.empty() || pipe_backlog_ > 0;
+  if (!write_active_) return Flush();
+  stream_.AwaitRoom(shared_from_this(), [this] {
+    const auto keep = guard_.lock();
+    if (keep && state_ != State::kBroken) FlushRest();
   });
 }
 
 // Reading.
 
 void Connection::Read() {
-  if (tls::PipeEnd* pipe = stream_.pipe()) {
-    return pipe->Await(tls::PipeEnd::Event::kInput, weak_from_this(), [this] {
-      const auto keep = guard_.lock();
-      if (keep && state_ != State::kBroken) ReadPipe();
-    });
-  }
-  stream_.async_read_some(asio::buffer(in_.data() + in_end_, in_.size() - in_end_),
-                          [self = shared_from_this()](const error_code& error, std::size_t bytes) {
-                            const auto keep = self->guard_.lock();
-                            if (keep && self->state_ != State::kBroken) self->OnRead(error, bytes);
-                          });
-}
-
-// The replies are parsed in the node's own buffer.
-void Connection::ReadPipe() {
-  error_code error;
-  std::string received = stream_.pipe()->Take(error);
-  const std::size_t bytes = received.size();
-  received.insert(0, in_, 0, in_end_);
-  in_.swap(received);
-  OnRead(error, bytes);
+  stream_.AsyncReceive(shared_from_this(), in_, in_end_,
+                       [this](const error_code& error, std::size_t bytes) {
+                         const auto keep = guard_.lock();
+                         if (keep && state_ != State::kBroken) OnRead(error, bytes);
+                       });
 }
 
 void Connection::OnRead(const error_code& error, std::size_t bytes) {
@@ -593,15 +543,8 @@ void Connection::MakeRoom(std::size_t needed) {
     in_begin_ = 0;
     in_end_ = unread;
   }
-  if (stream_.pipe() != nullptr) {
-    if (unread == 0) std::string().swap(in_);
-    return;
-  }
-  if (needed > in_.size()) in_.resize(needed);
-  if (unread == 0 && in_.size() > kKeepBytes) {
-    in_.resize(kReadBytes);
-    in_.shrink_to_fit();
-  }
+  const bool shrinks = unread == 0 && in_.size() > kKeepBytes;
+  stream_.ResizeReceiveBuffer(in_, unread, shrinks ? kReadBytes : std::max(needed, in_.size()));
 }
 
 // The end.

@@ -188,7 +188,6 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::chrono::milliseconds ConnectTimeout() const;
   void Greet();
   void Read();
-  void ReadPipe();
   void OnRead(const boost::system::error_code& error, std::size_t bytes);
   // False: the connection broke.
   bool TakeFrames();
@@ -204,8 +203,8 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool TakeReply(const wire::Frame& frame);
   void MakeRoom(std::size_t needed);
   void ScheduleFlush();
-  void FlushRest(std::size_t written);
-  void FlushToPipe();
+  void FlushRest();
+  void AfterSend(const boost::system::error_code& error);
   void Break(ErrorCode code, std::string text, ErrorCause cause = ErrorCause::kNone,
              std::optional<ErrorCode> because = {});
   void CloseSocket();
@@ -255,6 +254,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   std::string out_;      // queued
   std::string writing_;  // being written
+  std::size_t written_ = 0;       // of writing_
   std::size_t pipe_backlog_ = 0;  // replaces writing_ for a pipe
   bool write_active_ = false;
   bool flush_scheduled_ = false;

@@ -55,7 +55,7 @@ PipeListener::Accepted PipeListener::accepted() const {
 
 Stream PipeListener::MakeStream(const PipeEnd::Executor& executor,
                                 std::unique_ptr<PipeEnd> end) const {
-  Stream stream(executor, std::move(end));
+  Stream stream(executor, std::move(end), address_);
   if (confidential_) stream.TrustNetwork();
   return stream;
 }

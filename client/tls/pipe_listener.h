@@ -36,8 +36,6 @@ class PipeListener : public std::enable_shared_from_this<PipeListener> {
   // Returns the client's end of a new pipe, or nothing unless the listener is started.
   std::optional<Stream> Connect(const PipeEnd::Executor& client);
 
-  const std::string& address() const { return address_; }
-
  private:
   Accepted accepted() const QUORATE_EXCLUDES(mutex_);
   Stream MakeStream(const PipeEnd::Executor& executor, std::unique_ptr<PipeEnd> end) const;

@@ -48,8 +48,9 @@ class Stream {
 
   // A plaintext stream.
   explicit Stream(Socket socket);
-  // A stream inside this process. Its socket is not open, so its owner sends and waits with pipe().
-  Stream(const executor_type& executor, std::unique_ptr<PipeEnd> pipe);
+  // A stream inside this process, which reports `address` as its remote address. Its socket is not
+  // open, and it supports neither write_some() nor the stream interface of Asio.
+  Stream(const executor_type& executor, std::unique_ptr<PipeEnd> pipe, std::string address);
   ~Stream();
   Stream(Stream&& other) noexcept;
   Stream& operator=(Stream&& other) noexcept;
@@ -68,8 +69,11 @@ class Stream {
 
   Socket& socket() { return socket_; }
   const Socket& socket() const { return socket_; }
-  // Null for a TCP connection.
-  PipeEnd* pipe() const { return pipe_.get(); }
+  bool is_pipe() const { return pipe_ != nullptr; }
+  // Returns the other side's host and port, or "unknown".
+  std::string RemoteAddress() const;
+  // All counters of a pipe are 0.
+  portability::TcpCounters ReadTcpCounters();
   executor_type get_executor() { return socket_.get_executor(); }
 
   // The handshake must complete before any read or write. A plaintext stream needs none.
@@ -105,6 +109,14 @@ class Stream {
     const auto sent = portability::TrySend(socket_.native_handle(), data, size);
     return ToByteCount(sent, 0, error);
   }
+  // Sends as much of `buffer` after `offset` as possible without blocking, advances `offset`, and
+  // returns the number of bytes. It clears both once everything is sent. A pipe takes the buffer
+  // itself instead of a copy. `error` is set only if the stream broke.
+  std::size_t SendBuffer(std::string& buffer, std::size_t& offset, error_code& error);
+  // The sent bytes that the sender must still account for, because they fill the window of a pipe.
+  std::size_t backlog() const { return pipe_ != nullptr ? pipe_->backlog() : 0; }
+  // True if the socket or the pipe holds unread bytes.
+  bool has_input() const;
   // True if the last read left received data behind. The socket does not become readable for it.
   bool has_buffered_data() const { return has_buffered_data_; }
   // True if only part of a TLS record has arrived. A record can be read only when it is complete.
@@ -114,6 +126,40 @@ class Stream {
   // Tells the other side that nothing more will be written.
   void ShutdownSend();
   void Close();
+  // Closes the stream, and drops what has not reached the other side.
+  void Reset();
+
+  // The next three functions call `handler` later, while `owner` exists. The handler must own
+  // nothing, because another thread may destroy it. After Close(), it may or may not be called.
+
+  // Waits until bytes have arrived or the input has ended. It ignores has_buffered_data().
+  template <typename Handler>
+  void AwaitInput(std::shared_ptr<void> owner, Handler handler) {
+    Await(PipeEnd::Event::kInput, Socket::wait_read, std::move(owner), handler);
+  }
+  // Waits until SendBuffer() can continue, and the backlog is gone.
+  template <typename Handler>
+  void AwaitRoom(std::shared_ptr<void> owner, Handler handler) {
+    Await(PipeEnd::Event::kRoom, Socket::wait_write, std::move(owner), handler);
+  }
+  // Receives into `buffer` after its first `used` bytes, and calls `handler(error, bytes)`. A
+  // socket fills the buffer at most to its size. A pipe replaces it with the sender's own buffer.
+  template <typename Handler>
+  void AsyncReceive(std::shared_ptr<void> owner, std::string& buffer, std::size_t used,
+                    Handler handler) {
+    if (pipe_ != nullptr) {
+      return pipe_->Await(PipeEnd::Event::kInput, owner, [this, &buffer, used, handler] {
+        error_code error;
+        const std::size_t bytes = ReceiveFromPipe(buffer, used, error);
+        handler(error, bytes);
+      });
+    }
+    async_read_some(boost::asio::buffer(buffer.data() + used, buffer.size() - used),
+                    [owner = std::move(owner), handler](
+                        const error_code& error, std::size_t bytes) { handler(error, bytes); });
+  }
+  // Gives the buffer of AsyncReceive() this size. A pipe only frees it, if it is unused.
+  void ResizeReceiveBuffer(std::string& buffer, std::size_t used, std::size_t size) const;
 
   // Describes `error`. For a TLS failure, the text says which certificate was rejected and why.
   std::string DescribeError(const error_code& error) const;
@@ -199,15 +245,24 @@ class Stream {
                       [resume = std::move(resume)]() mutable { resume(error_code()); });
   }
 
+  template <typename Handler>
+  void Await(PipeEnd::Event event, Socket::wait_type what, std::shared_ptr<void> owner,
+             Handler handler) {
+    if (pipe_ != nullptr) return pipe_->Await(event, owner, handler);
+    socket_.async_wait(what, [owner = std::move(owner), handler](const error_code&) { handler(); });
+  }
+
   Stream(Socket socket, std::unique_ptr<Session> session);
   HandshakeStatus DetectProtocol();
   HandshakeStatus ContinueHandshake();
+  std::size_t ReceiveFromPipe(std::string& buffer, std::size_t used, error_code& error);
   std::size_t ReadSecure(void* data, std::size_t size, error_code& error);
   std::size_t WriteSecure(const void* data, std::size_t size, error_code& error);
 
   Socket socket_;
   std::unique_ptr<Session> session_;  // null for plaintext
   std::unique_ptr<PipeEnd> pipe_;     // null for TCP
+  std::string pipe_address_;
   bool network_trusted_ = false;
   bool ready_ = true;
   bool has_buffered_data_ = false;

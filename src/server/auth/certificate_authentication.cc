@@ -11,7 +11,7 @@ namespace {
 
 // The gateways use pipes. The console uses TCP, because it also diagnoses the client port.
 bool IsOwnConnection(const tls::Stream& stream) {
-  return stream.pipe() != nullptr || IsFromThisProcess(stream.socket());
+  return stream.is_pipe() || IsFromThisProcess(stream.socket());
 }
 
 }  // namespace

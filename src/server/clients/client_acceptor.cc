@@ -37,10 +37,9 @@ storage::Status ClientAcceptor::Start(std::unique_ptr<Listener> listener,
 void ClientAcceptor::Accept(tls::Stream stream) {
   ++deps_.metrics.connections_accepted;
   const bool has_capacity = deps_.clients.EvictStalledHandshakes();
-  const bool is_pipe = stream.pipe() != nullptr;
-  if (has_capacity && !is_pipe) TuneSocket(stream.socket(), kClientAckTimeout);
-  auto connection = std::make_shared<Connection>(
-      deps_.loop, std::move(stream), wire::kMaxClientFrameBytes, is_pipe ? pipes_->address() : "");
+  if (has_capacity && !stream.is_pipe()) TuneSocket(stream.socket(), kClientAckTimeout);
+  auto connection =
+      std::make_shared<Connection>(deps_.loop, std::move(stream), wire::kMaxClientFrameBytes);
   if (!has_capacity) return Reject(*connection);
   connection->Start(*Register(connection));
 }

@@ -52,12 +52,8 @@ void ShrinkBuffer(std::string& buffer, std::size_t keep) {
 
 }  // namespace
 
-Connection::Connection(Loop& loop, tls::Stream stream, std::size_t max_frame_bytes,
-                       std::string pipe_address)
-    : loop_(loop),
-      stream_(std::move(stream)),
-      pipe_address_(std::move(pipe_address)),
-      max_frame_bytes_(max_frame_bytes) {
+Connection::Connection(Loop& loop, tls::Stream stream, std::size_t max_frame_bytes)
+    : loop_(loop), stream_(std::move(stream)), max_frame_bytes_(max_frame_bytes) {
   boost::system::error_code ignored;
   stream_.socket().native_non_blocking(true, ignored);
 }
@@ -119,31 +115,13 @@ std::string& Connection::Output() {
 
 Connection::Written Connection::WriteSome() {
   if (write_armed_) return Written::kBlocked;
-  if (tls::PipeEnd* pipe = stream_.pipe()) return WriteToPipe(*pipe);
-  while (written_ < output_.size()) {
-    const std::size_t sent =
-        stream_.write_some(output_.data() + written_, output_.size() - written_, error_);
-    if (error_) {
-      return error_ == boost::asio::error::would_block ? Written::kBlocked : Written::kBroken;
-    }
-    written_ += sent;
+  if (const std::size_t sent = stream_.SendBuffer(output_, written_, error_); sent > 0) {
     total_written_ += sent;
     last_progress_ = BootTime();
   }
-  EmptyBuffer(output_, keep_capacity_);
-  written_ = 0;
-  has_backlog_ = false;
-  return Written::kAll;
-}
-
-Connection::Written Connection::WriteToPipe(tls::PipeEnd& pipe) {
-  const std::size_t bytes = output_.size();
-  if (bytes > 0 && pipe.TrySend(output_)) {
-    EmptyBuffer(output_, keep_capacity_);
-    total_written_ += bytes;
-    last_progress_ = BootTime();
-  }
-  pipe_backlog_ = pipe.backlog();
+  if (error_) return Written::kBroken;
+  if (output_.empty()) EmptyBuffer(output_, keep_capacity_);
+  pipe_backlog_ = stream_.backlog();
   if (queued_bytes() > 0) return Written::kBlocked;
   has_backlog_ = false;
   return Written::kAll;
@@ -173,7 +151,7 @@ void Connection::ReleaseBuffers() {
 
 void Connection::ObserveReader(raft::Time now) {
   if (!has_backlog_) return;
-  const auto in_transit = stream_.pipe() != nullptr ? pipe_backlog_ : Stats().unacknowledged_bytes;
+  const auto in_transit = pipe_backlog_ + Stats().unacknowledged_bytes;
   // Only the second number includes the overhead of TLS, so the difference may be negative.
   const auto delivered = static_cast<std::int64_t>(total_written_ - in_transit);
   if (reader_.Observe(delivered, now)) last_progress_ = now;
@@ -214,12 +192,7 @@ void Connection::ArmWrite() {
     Account();
   }
   write_armed_ = true;
-  if (tls::PipeEnd* pipe = stream_.pipe()) {
-    return pipe->Await(tls::PipeEnd::Event::kRoom, weak_from_this(), [this] { OnWritable(); });
-  }
-  stream_.socket().async_wait(
-      Tcp::socket::wait_write,
-      [self = shared_from_this()](const boost::system::error_code&) { self->OnWritable(); });
+  stream_.AwaitRoom(shared_from_this(), [this] { OnWritable(); });
 }
 
 void Connection::OnWritable() {
@@ -230,15 +203,9 @@ void Connection::OnWritable() {
 void Connection::ArmRead() {
   if (read_armed_ || state_ == State::kClosed) return;
   read_armed_ = true;
-  if (tls::PipeEnd* pipe = stream_.pipe()) {
-    return pipe->Await(tls::PipeEnd::Event::kInput, weak_from_this(), [this] { OnReadable(); });
-  }
-  const auto read = [self = shared_from_this()](const boost::system::error_code&) {
-    self->OnReadable();
-  };
   const bool wait = !stream_.has_buffered_data() || state_ != State::kOpen;
-  if (wait) return stream_.socket().async_wait(Tcp::socket::wait_read, read);
-  boost::asio::post(loop_.io(), [read] { read({}); });
+  if (wait) return stream_.AwaitInput(shared_from_this(), [this] { OnReadable(); });
+  boost::asio::post(loop_.io(), [self = shared_from_this()] { self->OnReadable(); });
 }
 
 void Connection::OnReadable() {
@@ -394,14 +361,6 @@ void Connection::EnlargeSendBuffer() {
   static const int bytes = BulkSendBufferBytes();
   if (bytes == 0) return;
   ::setsockopt(stream_.socket().native_handle(), SOL_SOCKET, SO_SNDBUF, &bytes, sizeof bytes);
-}
-
-std::string Connection::RemoteAddress() const {
-  if (stream_.pipe() != nullptr) return pipe_address_;
-  boost::system::error_code error;
-  const auto endpoint = stream_.socket().remote_endpoint(error);
-  if (error) return "unknown";
-  return endpoint.address().to_string() + ":" + std::to_string(endpoint.port());
 }
 
 std::string Connection::RemoteHost() const {

@@ -48,8 +48,8 @@ class ConnectionEvents {
 class Connection : public std::enable_shared_from_this<Connection> {
  public:
   // `max_frame_bytes` limits the `length` field of what the other side sends. `stream` must be
-  // open. A pipe has no address of its own, and reports `pipe_address`.
-  Connection(Loop& loop, tls::Stream stream, std::size_t max_frame_bytes, std::string pipe_address = {});
+  // open.
+  Connection(Loop& loop, tls::Stream stream, std::size_t max_frame_bytes);
 
   // Before Start(). Charges incomplete frames and unsent output, which by default are not counted.
   void ChargeTo(std::shared_ptr<memory::Account> account) {
@@ -122,7 +122,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   // For bulk transfers over long distances. Does nothing unless net.core.wmem_max allows a larger
   // buffer than the kernel would choose by itself.
   void EnlargeSendBuffer();
-  std::string RemoteAddress() const;
+  std::string RemoteAddress() const { return stream_.RemoteAddress(); }
   std::string RemoteHost() const;  // the same without the port
 
  private:
@@ -134,7 +134,6 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   bool has_part() const { return !partial_.empty() || discarding_ > 0 || stream_.has_partial_record(); }
   Written WriteSome();
-  Written WriteToPipe(tls::PipeEnd& pipe);
   void BeginWhen(boost::asio::ip::tcp::socket::wait_type possible);
   void Refuse();
   void ArmRead();
@@ -151,7 +150,6 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   Loop& loop_;
   tls::Stream stream_;
-  const std::string pipe_address_;
   std::size_t max_frame_bytes_;
   ConnectionEvents* events_ = nullptr;
   State state_ = State::kOpen;

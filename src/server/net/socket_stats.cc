@@ -11,6 +11,7 @@
 namespace quorate::server {
 
 SocketStats ReadSocketStats(int socket) {
+  if (socket < 0) return {};  // a pipe has no socket
   int unacknowledged = 0;
   ::ioctl(socket, SIOCOUTQ, &unacknowledged);
   return {portability::ReadTcpCounters(socket), static_cast<std::uint64_t>(unacknowledged)};

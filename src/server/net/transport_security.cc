@@ -99,7 +99,7 @@ std::string TransportSecurity::UserOf(const tls::Stream& stream) {
 
 Validation<const char*> TransportSecurity::ValidateEncryption(const tls::Stream& stream) const {
   if (credentials_ == nullptr || stream.secure() || options_.allow_plaintext) return {};
-  if (stream.pipe() != nullptr) return {};
+  if (stream.is_pipe()) return {};
   return tl::make_unexpected("this port requires TLS, but the connection is plaintext");
 }
 

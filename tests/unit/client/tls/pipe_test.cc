@@ -166,6 +166,32 @@ TEST_F(Pipe, TwoThreadsKeepTheOrderAndTheBound) {
   EXPECT_TRUE(received == all);
 }
 
+TEST_F(Pipe, AStreamPassesWholeBuffersAndReportsTheBacklog) {
+  Stream from(io.get_executor(), std::move(sender), "node:1");
+  Stream to(io.get_executor(), std::move(receiver), "node:1");
+  EXPECT_EQ(to.RemoteAddress(), "node:1");
+  std::string output(kWindow, 'x');
+  std::size_t offset = 0;
+  EXPECT_EQ(from.SendBuffer(output, offset, error), kWindow);
+  EXPECT_EQ(from.backlog(), kWindow);
+  output = "next";
+  EXPECT_EQ(from.SendBuffer(output, offset, error), 0U);
+  EXPECT_FALSE(error);
+  from.AwaitRoom(owner, [&] { from.SendBuffer(output, offset, error); });
+  std::string input = "kept, and overwritten";
+  std::size_t received = 0;
+  to.AsyncReceive(owner, input, 4,
+                  [&](const auto& /*error*/, std::size_t bytes) { received = bytes; });
+  io.run();
+  EXPECT_EQ(received, kWindow);
+  EXPECT_EQ(input, "kept" + std::string(kWindow, 'x'));
+  EXPECT_EQ(output, "");
+  EXPECT_EQ(from.backlog(), 0U);
+  EXPECT_TRUE(to.has_input());
+  from.Reset();
+  EXPECT_FALSE(to.has_input());
+}
+
 TEST(PipeListeners, ReplaceOneAddressOnTheLoopsThatTheyAreOfferedTo) {
   asio::io_context server;
   asio::io_context gateway;
@@ -195,12 +221,13 @@ TEST(PipeListeners, AcceptOnlyBetweenStartAndStop) {
   const auto listener = std::make_shared<PipeListener>(io, "node:1", false);
   EXPECT_FALSE(listener->Connect(io.get_executor()));
   listener->Start([](const Stream& /*stream*/) { ADD_FAILURE() << "accepted after Stop()"; });
-  const Stream pending = listener->Connect(io.get_executor()).value();
+  Stream pending = listener->Connect(io.get_executor()).value();
   listener->Stop();
   EXPECT_FALSE(listener->Connect(io.get_executor()));
   io.run();
   boost::system::error_code error;
-  EXPECT_EQ(pending.pipe()->Take(error), "");
+  char byte = 0;
+  EXPECT_EQ(pending.read_some(&byte, 1, error), 0U);
   EXPECT_EQ(error, asio::error::eof);
 }
 
