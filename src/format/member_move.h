@@ -1,11 +1,18 @@
-// The command that corrects a member's recorded address, as logs and tools recommend it.
+// The advice of logs and tools on correcting a member's recorded address.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <string>
 
+#include "client/common/address.h"
+
 namespace quorate {
+
+// Judges by the text alone, so it serves for advice, and never for a permission.
+inline bool LooksLikeLoopback(const HostPort& address) {
+  return address.host.starts_with("127.") || address.host == "::1" || address.host == "localhost";
+}
 
 // A voter that is being moved does not count as available, so one of two needs --force.
 inline std::string MemberMoveCommand(std::uint64_t member, const std::string& address,

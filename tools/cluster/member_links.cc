@@ -3,6 +3,7 @@
 #include "client/common/address.h"
 #include "src/diagnosis/node_history.h"
 #include "src/format/escape.h"
+#include "src/format/member_move.h"
 
 namespace quorate::tools {
 namespace {
@@ -21,11 +22,6 @@ std::string LinkText(const Json& sample, std::uint64_t peer, const char* field) 
   return text.is_string() ? text.get<std::string>() : "";
 }
 
-bool IsLoopbackAddress(const std::string& address) {
-  return address.starts_with("127.") || address.starts_with("localhost:") ||
-         address.starts_with("[::1]:");
-}
-
 }  // namespace
 
 std::string FetchJoinFailure(Client& client, const std::string& endpoint, std::uint64_t member) {
@@ -35,11 +31,11 @@ std::string FetchJoinFailure(Client& client, const std::string& endpoint, std::u
 std::map<std::uint64_t, std::string> FetchAddressCorrections(Client& client, const MemberList& list,
                                                              const MemberInfo& joining) {
   std::map<std::uint64_t, std::string> corrections;
+  const HostPort joining_address = ParseHostPort(joining.address).value_or(HostPort());
   for (const MemberInfo& asked : list.members) {
-    if (IsLoopbackAddress(asked.address) && !IsLoopbackAddress(joining.address)) {
-      corrections.try_emplace(
-          asked.id,
-          "HOST:" + std::to_string(ParseHostPort(asked.address).value_or(HostPort()).port));
+    const HostPort address = ParseHostPort(asked.address).value_or(HostPort());
+    if (LooksLikeLoopback(address) && !LooksLikeLoopback(joining_address)) {
+      corrections.try_emplace(asked.id, "HOST:" + std::to_string(address.port));
     }
     if (asked.id == joining.id || asked.client_address.empty()) continue;
     const Json sample = FetchLatestSample(client, asked.client_address);

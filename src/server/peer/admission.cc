@@ -10,10 +10,6 @@
 namespace quorate::server {
 namespace {
 
-bool IsLoopbackHost(const HostPort& address) {
-  return address.host.starts_with("127.") || address.host == "::1" || address.host == "localhost";
-}
-
 // A member behind a name, a proxy or NAT always listens at another address than its recorded one,
 // so a move needs more evidence. Usually, another member reaches it elsewhere. A sole voter has
 // only its own --cluster, whose loopback address may still be the target of a proxy.
@@ -23,7 +19,7 @@ bool IsRenumberedSoleVoter(const peer::PeerHello& hello, const PeerIdentity& sel
   const HostPort& listed = self.listed_address;
   return known.active.voters.incoming.size() == 1 && recorded && *recorded != listed &&
          listed == self.listen_address && listed.ToString() == hello.listen_address() &&
-         (!IsLoopbackHost(listed) || IsLoopbackHost(*recorded));
+         (!LooksLikeLoopback(listed) || LooksLikeLoopback(*recorded));
 }
 
 }  // namespace
