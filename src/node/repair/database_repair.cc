@@ -20,6 +20,11 @@ constexpr raft::Duration kMaxRebuildPause = std::chrono::minutes(5);
 constexpr raft::Duration kMinRecheckPause = std::chrono::seconds(2);
 constexpr raft::Duration kMaxRecheckPause = std::chrono::minutes(5);
 
+// A rebuild that lacked space is repeated without the pause once it has a quarter more.
+std::uint64_t FreeBytesForRetry(std::uint64_t free_before_rebuild) {
+  return free_before_rebuild / 4 * 5;
+}
+
 }  // namespace
 
 DatabaseRepair::DatabaseRepair(storage::OpenStateMachine open,
@@ -143,12 +148,12 @@ bool DatabaseRepair::IsReplacing() const {
   return rebuilder_.active() || deps_.installer.pending() || deps_.receiver.progress();
 }
 
-// A rebuild that lacked space is repeated without the pause once it has a quarter more. The pause
-// alone must also suffice, because the free space does not reflect a quota.
+// The pause alone must also suffice for a retry, because the free space does not reflect a quota.
 bool DatabaseRepair::MayStart(raft::Time now) const {
   if (corruption_.empty() || rebuilder_.active() || deps_.installer.pending()) return false;
   return now >= next_attempt_ ||
-         (RebuildLacksSpace() && deps_.disk.usage().free_bytes > free_before_rebuild_ / 4 * 5);
+         (RebuildLacksSpace() &&
+          deps_.disk.usage().free_bytes > FreeBytesForRetry(free_before_rebuild_));
 }
 
 bool DatabaseRepair::RebuildLacksSpace() const {
@@ -162,7 +167,7 @@ std::uint64_t DatabaseRepair::NeededBytes() const {
   if (LacksSpace()) {
     bytes = std::max(bytes, deps_.receiver.needed_bytes());
   } else if (RebuildLacksSpace()) {
-    bytes = std::max({bytes, usage.log.disk_bytes, free_before_rebuild_ / 4 * 5});
+    bytes = std::max({bytes, usage.log.disk_bytes, FreeBytesForRetry(free_before_rebuild_)});
   }
   return bytes + deps_.disk.FreeBytesNeeded();
 }
