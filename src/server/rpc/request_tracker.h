@@ -4,18 +4,6 @@
 //   request_memory.h    decides which account pays for a request
 //   reply_memory.h      lets a request wait until there is room for its reply
 //   responder.h         sends replies and errors
-//   read_executor.h     runs reads in memory or on the read worker
-//   read_scheduler.h    shares the read worker between users
-//   past_reads.h        the checks and views for reads of keys that have history
-//   kept_views.h        the views from which gateways read the large results of their writes
-//   expected_repeats.h  the allowances of writes that gateways will repeat
-//   record_lookup.h     reads single keys, at the current or an earlier index
-//   write_proposer.h    takes validated writes to the log, and proposes deferred ones again
-//   notice_gate.h       holds the writes of global keys until their notices are old enough
-//   write_scheduler.h   decides when they enter the log, with the help of
-//   write_demand.h        the first allowance of a command
-//   write_lane.h          the users' turns
-//   result_gate.h       holds writes until there is room for their results
 #pragma once
 
 #include <cstddef>
