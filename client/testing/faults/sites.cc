@@ -221,7 +221,8 @@ std::vector<const CallRecord*> Sites::RecoveryCalls(const RunRecord& run, const 
 }
 
 // The mild shapes follow each failed site or lost lease. The hard ones cost seconds, so they follow
-// each cause only once, and leave out writes, whose retries the hard outages already fail.
+// each cause only once, and leave out the failed write's retry, which its hard outages already
+// fail.
 std::vector<Target> Sites::TakeRecoveryTargets(const RunRecord& run, const RunRecord& plain) {
   const std::vector<Fault> enabling = AimedFaults(run);
   if (enabling.size() != 1 || !NeedsRecovery(enabling.front().kind)) return {};
@@ -234,7 +235,7 @@ std::vector<Target> Sites::TakeRecoveryTargets(const RunRecord& run, const RunRe
   std::map<TargetName, std::vector<const CallRecord*>> calls;
   for (const CallRecord* call : RecoveryCalls(run, failed, plain)) {
     for (const Candidate& candidate : call->candidates) {
-      if (IsHard(candidate.kind) && call->kind == CallKind::kWrite) continue;
+      if (IsHard(candidate.kind) && failed.is_lost && call->Repeats(failed)) continue;
       const TargetName name{candidate.kind, candidate.holder,
                             call->site.operation + (IsHard(candidate.kind) ? cause : origin),
                             PatternOf(call->site.key)};
