@@ -10,11 +10,13 @@
 namespace quorate::tools::app_test {
 namespace {
 
-// A shell or a test runner reports the crash of its child as 128 plus the signal.
+// A shell or a test runner reports the crash of its child as 128 plus the signal, and the command
+// `timeout` reports a hang as 124.
 bool IsExitOfFailedTest(const ProgramEnd& end) {
+  constexpr int kTimedOut = 124;
   constexpr int kSignalBase = 128;
   constexpr int kSignals = 32;
-  return end.kind == ProgramEnd::Kind::kExited && end.code != 0 &&
+  return end.kind == ProgramEnd::Kind::kExited && end.code != 0 && end.code != kTimedOut &&
          (end.code <= kSignalBase || end.code >= kSignalBase + kSignals);
 }
 
@@ -92,7 +94,9 @@ Trial GiveUps::Judge(Trial trial) {
       base = std::move(part.run);
       continue;
     }
-    if (part.failed() && !HasStopped(part, kept.back(), base)) return part;
+    const bool has_failed = part.failed() && !HasStopped(part, kept.back(), base);
+    if (has_failed || hang_or_crash_)
+      return std::exchange(hang_or_crash_, std::nullopt).value_or(std::move(part));
     if (part.failed()) stops.push_back(kept.back());
     kept.pop_back();
   }
@@ -112,13 +116,18 @@ GiveUps::Reading GiveUps::Read(const RunRecord& run, const CallRecord& failed,
                                const RunRecord& base) const {
   Sequel sequel = SequelOf(run, failed, runner_.plain_runs(), base, runner_.sites());
   if (sequel.goes_on) return {};
-  for (const std::string& site : dependent_sites_) sequel.with_other_data.erase(site);
+  const bool is_write = failed.kind == testing::internal::CallKind::kWrite;
+  // A test that stops can change the data of later calls only by omitting a write.
+  if (is_write || !sequel.at_omitted_write.empty()) {
+    for (const std::string& site : dependent_sites_) sequel.with_other_data.erase(site);
+  }
+  if (is_write || sequel.with_other_data.empty()) sequel.at_omitted_write.clear();
   const bool is_clear =
       sequel.with_other_data.empty() && ErrorSeenAt(run, failed) == SeenError::kYes;
   std::optional<FaultKind> other = OppositeOf(failed.fault->kind);
   if (!other && !is_clear) other = SimilarTo(failed);
   if (!other || std::ranges::count(failed.candidates, testing::internal::Candidate{*other}) == 0)
-    return {is_clear};
+    return {.has_stopped = is_clear, .at_omitted_write = std::move(sequel.at_omitted_write)};
   std::vector<Fault> control = runner_.sites().AimedFaults(run);
   const auto earlier = std::count_if(run.calls.data(), &failed,
                                      [](const CallRecord& call) { return call.fault.has_value(); });
@@ -137,17 +146,43 @@ bool GiveUps::HasStopped(const Trial& trial, const Fault& fault, const RunRecord
     runner_.RunWith({}, "comparing a failure with a run without faults");
     reading = Read(trial.run, *failed, base);
   }
+  if (!reading.at_omitted_write.empty()) {
+    LearnDependentSites(std::move(reading.at_omitted_write), base);
+    reading = Read(trial.run, *failed, base);
+  }
+  return Settle(std::move(reading));
+}
+
+bool GiveUps::Settle(Reading reading) {
   if (!reading.has_stopped || (!reading.control.empty() && PassesWith(reading.control)))
     return false;
   dependent_sites_.merge(reading.with_other_data);
   return true;
 }
 
+// The calls that still follow when a test gives up at a write are not that test's own checks. If a
+// library retries the lost request, an outage may end the test.
+void GiveUps::LearnDependentSites(std::vector<Fault> faults, const RunRecord& base) {
+  for (const FaultKind kind : {FaultKind::kLostRequest, FaultKind::kOutageBefore}) {
+    faults.back().kind = kind;
+    const Trial trial = RunControl(faults);
+    if (trial.end.ExitedWith(0)) continue;
+    if (const CallRecord* const failed = FailedCallOf(trial, faults.back()))
+      Settle(Read(trial.run, *failed, base));
+    return;
+  }
+}
+
 bool GiveUps::PassesWith(const std::vector<Fault>& faults) {
   const std::string replay = FormatReplay(faults);
   if (const auto known = passes_.find(replay); known != passes_.end()) return known->second;
-  const Trial trial = runner_.RunWith(faults, "checking whether a test gives up");
-  return passes_[replay] = trial.end.ExitedWith(0);
+  return passes_[replay] = RunControl(faults).end.ExitedWith(0);
+}
+
+Trial GiveUps::RunControl(const std::vector<Fault>& faults) {
+  Trial trial = runner_.RunWith(faults, "checking whether a test gives up");
+  if (trial.failed() && !IsExitOfFailedTest(trial.end)) hang_or_crash_ = trial;
+  return trial;
 }
 
 }  // namespace quorate::tools::app_test

@@ -28,7 +28,7 @@ FaultPlan Runner::PlanOf(std::vector<Fault> faults) const {
 }
 
 Trial Runner::Execute(FaultPlan plan, const std::string& purpose) {
-  plan.balances_connections = limits_.is_ci && has_one_etcd_address_;
+  plan.balances_connections = limits_.is_ci;
   Trial trial = host_.run(plan, purpose);
   ++runs_;
   sites_.Learn(trial.run);
@@ -43,7 +43,6 @@ Trial Runner::Execute(FaultPlan plan, const std::string& purpose) {
 
 void Runner::KeepPlainRun(const Trial& trial) {
   constexpr std::size_t kKept = 3;
-  if (plain_runs_.empty()) has_one_etcd_address_ = trial.etcd_addresses == 1;
   if (plain_runs_.size() == kKept) plain_runs_.pop_back();
   plain_runs_.push_back(trial.run);
 }

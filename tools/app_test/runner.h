@@ -54,8 +54,6 @@ class Runner {
   const Symptoms& symptoms() const { return symptoms_; }
   // The first two runs that passed without faults, and the latest one.
   const std::vector<RunRecord>& plain_runs() const { return plain_runs_; }
-  // True if the first of them used a single etcd address, which --ci turns into a load balancer.
-  bool has_one_etcd_address() const { return has_one_etcd_address_; }
   std::chrono::milliseconds MeanRunTime() const { return elapsed() / std::max(runs_, 1); }
   // After such a run, a failure can no longer be blamed on a fault.
   const std::optional<Trial>& failure_without_faults() const { return failure_without_faults_; }
@@ -71,7 +69,6 @@ class Runner {
   Symptoms symptoms_;
   std::optional<Trial> failure_without_faults_;
   std::vector<RunRecord> plain_runs_;
-  bool has_one_etcd_address_ = false;
   int runs_ = 0;
   std::chrono::nanoseconds longest_run_{0};  // of those that have ended
   bool expects_hangs_ = false;

@@ -110,8 +110,6 @@ SearchResult Search::Replay(const std::vector<Fault>& faults) {
 void Search::AfterPlainRun(const std::function<void(const RunRecord&)>& search) {
   try {
     Trial plain = runner_.RunWith({}, "running without faults");
-    if (runner_.limits().is_ci && runner_.has_one_etcd_address())
-      plain = runner_.RunWith({}, "running without faults behind a load balancer");
     if (!plain.end.ExitedWith(0)) {
       result_.failures.push_back({.trial = std::move(plain)});
       return;
@@ -134,9 +132,15 @@ void Search::AfterPlainRun(const std::function<void(const RunRecord&)>& search) 
   result_.is_flaky = true;
 }
 
+// Any stage may reveal a site, and the verdict of --ci needs its mild shapes.
+Agenda::Entry* Search::NextEntry(Stage stage) {
+  Agenda::Entry* const mild = agenda_.Next(Stage::kMild);
+  if (findings_.HasWrongResult() || (runner_.limits().is_ci && mild != nullptr)) return mild;
+  return agenda_.Next(stage);
+}
+
 void Search::CoverSites(Stage stage, std::chrono::milliseconds until) {
-  while (Agenda::Entry* const entry =
-             agenda_.Next(findings_.HasWrongResult() ? Stage::kMild : stage)) {
+  while (Agenda::Entry* const entry = NextEntry(stage)) {
     if (runner_.elapsed() >= until || !MayContinue()) return;
     const Coverage coverage = agenda_.coverage();
     const Fault& fault = entry->target.fault;
@@ -216,6 +220,7 @@ bool Search::Judge(Trial trial, std::uint64_t seed) {
   give_ups_.Learn(trial);
   if (runner_.limits().is_ci) trial = give_ups_.Judge(std::move(trial));
   Count(trial);
+  has_stopped_run_ = has_stopped_run_ || trial.stopped_at;
   if (!trial.failed() || trial.run.Faults().empty()) return trial.gave_up();
   findings_.Add(std::move(trial), seed);
   // A test suite may have so many unhandled errors that their confirmation would use up the budget.
@@ -229,14 +234,13 @@ SearchResult Search::Conclude() {
     longest = std::max(longest, time_left);
   }
   result_.is_ci = runner_.limits().is_ci;
-  result_.ci_would_balance = !result_.is_ci && runner_.has_one_etcd_address();
   for (Failure& failure : result_.failures)
     failure.looks_given_up = !result_.is_ci && give_ups_.LooksGivenUp(failure.trial);
   const bool is_incomplete = result_.was_interrupted || (result_.is_ci && result_.needed_budget);
   if (!result_.failures.empty()) {
     const bool has_faults = !result_.failures.front().faults.empty();
     result_.verdict = has_faults ? Verdict::kFailed : Verdict::kFailsWithoutFaults;
-  } else if (result_.passed > 0 && !is_incomplete) {
+  } else if ((result_.passed > 0 || has_stopped_run_) && !is_incomplete) {
     result_.verdict = Verdict::kPassed;
   }
   return std::move(result_);

@@ -28,7 +28,6 @@ struct SearchResult {
   std::vector<Fault> gave_up_at;  // one for each run that gave up after a fault
   // The sites whose serializable reads always reached a member that had seen every write.
   std::vector<std::string> fresh_reads;
-  bool ci_would_balance = false;  // --ci is off, and would let connections reach other members
   // Set if the time ran out before the runs that --ci requires.
   std::optional<std::chrono::minutes> needed_budget;
   bool is_ci = false;
@@ -54,6 +53,7 @@ class Search {
  private:
   // Runs the program without faults, and calls `search` if it passes.
   void AfterPlainRun(const std::function<void(const RunRecord& plain)>& search);
+  Agenda::Entry* NextEntry(Stage stage);
   void CoverSites(Stage stage, std::chrono::milliseconds until);
   void AddRecoverySites(const RunRecord& run);
   // Returns false instead if the seeds are finished.
@@ -74,6 +74,7 @@ class Search {
   GiveUps give_ups_{runner_};
   Findings findings_{runner_, give_ups_};
   std::map<std::string, std::chrono::seconds> long_leases_;  // by key
+  bool has_stopped_run_ = false;  // --ci has excused the failure of a run of the search
   SearchResult result_;
 };
 

@@ -12,6 +12,7 @@ namespace {
 
 using testing::internal::Answer;
 using testing::internal::CallKind;
+using testing::internal::Candidate;
 using testing::internal::Evidence;
 using RunTime = testing::internal::Clock::duration;
 
@@ -217,6 +218,44 @@ std::set<std::string> SitesWithOtherData(const RunRecord& run, const CallRecord&
   return sites;
 }
 
+// This includes the steps of locks and leases, but neither keep-alives nor the calls of an outage.
+bool MayChangeKeys(const CallRecord& call) {
+  return std::ranges::count(call.candidates, FaultKind::kLostReply, &Candidate::kind) > 0;
+}
+
+// The calls of `passed` that follow its counterpart of `failed`, or else all of them.
+std::span<CallRecord> CallsAfterCounterpart(const RunRecord& run, const CallRecord& failed,
+                                            RunRecord& passed, const UsualCalls& usual) {
+  const auto is_alike = [&, site = usual.SiteOf(failed)](const CallRecord& call) {
+    return call.kind == failed.kind && usual.SiteOf(call) == site;
+  };
+  auto earlier = std::count_if(run.calls.data(), &failed, is_alike);
+  for (auto call = passed.calls.begin(); call != passed.calls.end(); ++call) {
+    if (is_alike(*call) && earlier-- == 0) return {std::next(call), passed.calls.end()};
+  }
+  return passed.calls;
+}
+
+std::vector<Fault> AimAtOmittedWrite(const RunRecord& run, const CallRecord& failed,
+                                     RunRecord passed, const UsualCalls& usual,
+                                     const testing::internal::Sites& sites) {
+  std::map<std::string, int> omitted;
+  for (const CallRecord& call : passed.calls)
+    omitted[usual.SiteOf(call)] += MayChangeKeys(call) ? 1 : 0;
+  for (const CallRecord& call : run.calls)
+    omitted[usual.SiteOf(call)] -= MayChangeKeys(call) ? 1 : 0;
+  for (CallRecord& call : CallsAfterCounterpart(run, failed, passed, usual)) {
+    const UsualCalls::AtSite* const site = usual.Find(call);
+    const bool is_omitted =
+        omitted[usual.SiteOf(call)] > 0 || (site != nullptr && site->calls_vary);
+    if (call.fault || !MayChangeKeys(call) || !is_omitted) continue;
+    call.fault = Fault{FaultKind::kLostRequest};
+    passed.calls.resize(static_cast<std::size_t>(&call - passed.calls.data()) + 1);
+    return sites.AimedFaults(passed);
+  }
+  return {};
+}
+
 }  // namespace
 
 // A relay notices that a client has left only when the hold ends, which may be after the run.
@@ -240,9 +279,11 @@ Sequel SequelOf(const RunRecord& run, const CallRecord& failed,
                 const testing::internal::Sites& sites) {
   const UsualCalls usual(plain_runs, base, sites);
   const Evidence evidence(run, failed);
+  const RunRecord& passed = base.calls.empty() && !plain_runs.empty() ? plain_runs.front() : base;
   return {.goes_on = HasExtraCall(run, evidence, usual) || WatchesAfterFailedRead(evidence) ||
                      WaitsForBrokenWatch(run, evidence, usual),
-          .with_other_data = SitesWithOtherData(run, failed, usual)};
+          .with_other_data = SitesWithOtherData(run, failed, usual),
+          .at_omitted_write = AimAtOmittedWrite(run, failed, passed, usual, sites)};
 }
 
 }  // namespace quorate::tools::app_test

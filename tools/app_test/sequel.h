@@ -10,6 +10,7 @@
 #include <set>
 #include <span>
 #include <string>
+#include <vector>
 
 #include "client/testing/faults/sites.h"
 #include "tools/app_test/trial.h"
@@ -29,6 +30,9 @@ struct Sequel {
   bool goes_on = false;
   // The sites that wrote or received other data than usual.
   std::set<std::string> with_other_data{};
+  // The faults of `base`, and then a lost request at the first write that the program has omitted.
+  // It is empty if the program has made all its usual writes.
+  std::vector<Fault> at_omitted_write{};
 };
 
 // `failed` is the call of `run` that has the error. `plain_runs` had no faults, and show what

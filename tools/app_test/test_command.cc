@@ -241,7 +241,7 @@ Command AddTest(Syntax app) {
       .HiddenWhileEmpty();
   test.Flag("--ci", arguments->is_ci,
             "For test suites: a test that ends with an injected error has only given up, each site "
-            "needs its mild shapes, and a single etcd address acts as a load balancer")
+            "needs its mild shapes, and each etcd address acts as a load balancer")
       .NotInConfig();
   test.Flag("--restartable", arguments->is_restartable,
             "Also kill the program after a write, and start it again on the same data")

@@ -61,7 +61,6 @@ Trial RunTrial(const TrialOptions& options, const FaultPlan& plan) {
   injector.Start(plan, options.is_restartable ? crash : nullptr,
                  options.may_crash_workers ? find_worker : nullptr);
   Trial trial;
-  etcd.ForgetUse();
   trial.end = programs->Run(options.command, [&](std::chrono::nanoseconds elapsed) {
     trial.own_time = elapsed - injector.HeldTime();
     if (must_stop(elapsed)) return true;
@@ -69,7 +68,6 @@ Trial RunTrial(const TrialOptions& options, const FaultPlan& plan) {
     return trial.is_cut_short;
   });
   trial.run = injector.Record();
-  trial.etcd_addresses = etcd.CountUsed();
   if (!trial.end.ExitedWith(0) && !options.output_directory.empty())
     trial.end.output_file = programs->KeepOutput(options.output_directory);
   return trial;

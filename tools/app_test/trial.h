@@ -55,7 +55,6 @@ struct Trial {
   RunRecord run;
   std::chrono::nanoseconds own_time{0};  // without the waits of faults
   bool is_cut_short = false;             // by FaultPlan::patience, so its hang is only suspected
-  int etcd_addresses = 0;                // that the program has connected to
   std::optional<Fault> stopped_at{};     // set by GiveUps
 
   bool gave_up() const { return stopped_at || end.ExitedWith(kGaveUp); }

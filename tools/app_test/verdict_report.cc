@@ -151,9 +151,9 @@ std::string FormatFreshReads(const SearchResult& result) {
   for (const std::string& site : result.fresh_reads) sites.push_back(Escape(site));
   return FormatList("Untested with stale, because the member that answered had seen every write",
                     sites) +
-         (result.ci_would_balance
-              ? "With --ci, a new connection may reach another member, as behind a load balancer.\n"
-              : "Only a read that reaches another member than the write can be stale.\n");
+         (result.is_ci ? "Only a read on another connection than the write can be stale.\n"
+                       : "With --ci, a new connection may reach another member, as behind a load "
+                         "balancer.\n");
 }
 
 std::string FormatEarlyEnd(const SearchResult& result) {

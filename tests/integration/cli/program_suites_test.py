@@ -62,6 +62,18 @@ class Suites(ProgramTest):
         one_connection = f"url={address}/v3; {PUT} --next {READ % 'true'} | grep kvs"
         self.assertEqual(self.verdict(INCONCLUSIVE, one_connection, "--ci", *flags)["untested_reads"], ["Range k"])
 
+    def test_a_client_of_one_member_is_balanced_beside_a_client_of_another(self) -> None:
+        script = f"""url=${{ETCDCTL_ENDPOINTS%%,*}}/v3; {PUT}
+                     url=${{ETCDCTL_ENDPOINTS##*,}}/v3; {PUT} && curl -fs {READ % 'true'} | grep kvs"""
+        self.verdict(INCONCLUSIVE, script, "--faults", "stale")
+        self.assertEqual(self.faults_of_failure(script, "--ci", "--faults", "stale"), ["stale"])
+
+    def test_a_write_of_a_recovery_gets_hard_shapes(self) -> None:
+        put = 'curl -fs -X PUT -d v "$QUORATE_HTTP/v1/keys/state"'
+        script = f"until {put}; do :; done; {WATCH} || {put}"
+        flags = ("--faults", "broken-watch,lost-request/error", "--shapes", "mild", "--setup", "quorate put k v")
+        self.assertEqual(self.faults_of_failure(script, *flags), ["broken-watch", "lost-request"])
+
     def test_the_whole_trace_and_output_are_saved(self) -> None:
         script = "echo the reason; seq 5000; for n in {1..30}; do quorate put k$n v; done; exit 1"
         failure = self.verdict(FAILS_WITHOUT_FAULTS, script)["failure"]

@@ -74,7 +74,8 @@ void Retry(const Call& call) {
 
 // Each run takes one simulated second. As a test runner does, it continues after a failed case.
 Search SearchOf(const std::vector<Case>& cases, SearchLimits limits = {seconds(10'000)},
-                const ProgramEnd& failure = {.code = 1}, bool is_ci = true) {
+                const ProgramEnd& failure = {.code = 1}, bool is_ci = true,
+                std::vector<FaultKind> kinds = {kLostReply, kLostRequest, kFailedRead, kSlow}) {
   const auto runs = std::make_shared<int>(0);
   const auto run = [=](const FaultPlan& plan, const std::string&) {
     Store store(plan, ++*runs);
@@ -86,9 +87,7 @@ Search SearchOf(const std::vector<Case>& cases, SearchLimits limits = {seconds(1
     return Trial{passes ? ProgramEnd() : failure, store.Record()};
   };
   limits.is_ci = is_ci;
-  return {{run, [runs] { return seconds(*runs); }},
-          limits,
-          {kLostReply, kLostRequest, kFailedRead, kSlow}};
+  return {{run, [runs] { return seconds(*runs); }}, limits, std::move(kinds)};
 }
 
 bool Cart(Store& store) {
@@ -136,6 +135,57 @@ TEST(SuiteSearch, ACorrectSuiteOnlyGivesUp) {
   EXPECT_TRUE(Says(result, "\n  put fixture: "));
 }
 
+TEST(SuiteSearch, ACorrectSuitePassesIfEveryRunGivesUp) {
+  const auto search = [] {
+    return SearchOf({Cart}, {seconds(1000)}, {.code = 1}, true, {kLostReply});
+  };
+  const SearchResult result = search().Sweep();
+  EXPECT_EQ(result.passed, 0U);
+  EXPECT_EQ(result.verdict, Verdict::kPassed);
+  const Fault gives_up{kLostReply, 1, 0, internal::Site{"put", "cart"}};
+  EXPECT_EQ(search().Replay({gives_up}).verdict, Verdict::kInconclusive);
+}
+
+TEST(SuiteSearch, OnlyALaterTestMayMissTheWriteThatFollowsAFailedRead) {
+  const Case copies = [](Store& store) {
+    store.Put("cart", store.Get("menu") + "tea");
+    return true;
+  };
+  const SearchResult result = SearchOf({copies, AfterCart}).Sweep();
+  EXPECT_EQ(result.verdict, Verdict::kPassed) << FormatVerdict(result, {});
+  const Case skips = [](Store& store) {
+    if (Succeeds([&] { store.Get("menu"); })) store.Put("cart", "tea");
+    return AfterCart(store);
+  };
+  EXPECT_EQ(FirstCause(SearchOf({skips}).Sweep()), "failed-read on get menu");
+}
+
+TEST(SuiteSearch, ATestThatDependsOnAnotherDoesNotHideItsOwnBug) {
+  const Case starts = [](Store& store) {
+    store.Put("menu", "tea");
+    store.Put("log", "a");
+    return true;
+  };
+  const Case appends = [](Store& store) {
+    std::string log;
+    Succeeds([&] { log = store.Get("log"); });
+    store.Put("log", log + "b");
+    return store.Get("log") == "ab";
+  };
+  EXPECT_EQ(FirstCause(SearchOf({starts, appends}).Sweep()), "failed-read on get log");
+}
+
+TEST(SuiteSearch, AHangInAnAdditionalRunIsAFailure) {
+  const auto run = [](const FaultPlan& plan, const std::string&) {
+    Store store(plan, 0);
+    if (Succeeds([&] { store.Put("order", "paid"); })) return Trial{{}, store.Record()};
+    const bool hangs = store.Record().calls.front().is_dropped;
+    return Trial{{hangs ? ProgramEnd::Kind::kHung : ProgramEnd::Kind::kExited, 1}, store.Record()};
+  };
+  Search search({run, [] { return seconds(0); }}, {.is_ci = true}, {kLostReply});
+  EXPECT_EQ(FirstCause(search.Sweep()), "lost-request on put order");
+}
+
 TEST(SuiteSearch, WithoutTheSwitchItFailsAndNamesTheSwitch) {
   const SearchResult result = SearchOf({Cart}, {seconds(1000)}, {.code = 1}, false).Sweep();
   EXPECT_EQ(result.verdict, Verdict::kFailed);
@@ -144,8 +194,8 @@ TEST(SuiteSearch, WithoutTheSwitchItFailsAndNamesTheSwitch) {
 
 TEST(SuiteSearch, AHangOrACrashHasNotGivenUp) {
   using Kind = ProgramEnd::Kind;
-  for (const ProgramEnd& end :
-       {ProgramEnd{Kind::kHung}, ProgramEnd{Kind::kSignalled, 6}, ProgramEnd{Kind::kExited, 139}}) {
+  for (const ProgramEnd& end : {ProgramEnd{Kind::kHung}, ProgramEnd{Kind::kSignalled, 6},
+                                ProgramEnd{Kind::kExited, 139}, ProgramEnd{Kind::kExited, 124}}) {
     EXPECT_EQ(SearchOf({Cart}, {seconds(1000)}, end).Sweep().verdict, Verdict::kFailed);
   }
   EXPECT_EQ(SearchOf({Cart}, {seconds(1000)}, {.code = 2}).Sweep().verdict, Verdict::kPassed);

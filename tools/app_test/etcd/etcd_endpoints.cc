@@ -44,7 +44,6 @@ void EtcdEndpoints::Serve(testing::internal::Link& link, int number) {
   constexpr std::chrono::milliseconds kHeadStart{50};
   constexpr int kStride = 100;  // above all other endpoints. The last digit names the address.
   const int endpoint = kFirstEtcdEndpoint + number + (balances_ ? kStride * link.number() : 0);
-  used_ |= 1U << static_cast<unsigned>(number);
   std::string received;
   if (link.BeginsWithTls(received)) return link.PassThrough(received);
   if (!received.starts_with("PRI")) {

@@ -3,7 +3,6 @@
 #pragma once
 
 #include <atomic>
-#include <bit>
 #include <cstdint>
 #include <deque>
 #include <string>
@@ -26,9 +25,6 @@ class EtcdEndpoints {
   // own.
   void Open(testing::internal::Injector& injector, bool balances);
   void Close();
-  // How many of the addresses have had a connection since ForgetUse().
-  int CountUsed() const { return std::popcount(used_.load()); }
-  void ForgetUse() { used_ = 0; }
 
  private:
   void Serve(testing::internal::Link& link, int number);
@@ -36,7 +32,6 @@ class EtcdEndpoints {
   const testing::internal::ReservedPort target_;
   testing::internal::Injector* injector_ = nullptr;
   bool balances_ = false;
-  std::atomic<unsigned> used_ = 0;  // a bit for each address
   std::atomic<int> calls_ = 0;
   std::deque<testing::internal::Relay> relays_;
 };
