@@ -23,13 +23,14 @@ void HeavySenders::Charge(const WriteSender& sender, const AverageCost& average,
   account.share.Charge(used.elapsed + raft::Duration(storage::kRewritePenalty * used.rewritten),
                        now);
   if (!account.share.IsUsedUp(now)) return;
-  heavy_[sender] = account.latest = {average, now + OverrunShare::kRemembered};
+  account.latest = heavy_[sender] = {average, now + OverrunShare::kRemembered};
 }
 
 void HeavySenders::OnDeferred(const WriteSender& sender) {
   const auto account = accounts_.find(sender.Account());
-  if (account == accounts_.end() || account->second.latest.until <= swept_at_) return;
-  heavy_.try_emplace(sender, account->second.latest);
+  if (account == accounts_.end()) return;
+  if (const std::optional<Heavy>& latest = account->second.latest)
+    heavy_.try_emplace(sender, *latest);
 }
 
 AverageCost* HeavySenders::Find(const WriteSender& sender) {
@@ -38,7 +39,9 @@ AverageCost* HeavySenders::Find(const WriteSender& sender) {
 }
 
 void HeavySenders::Sweep(raft::Time now) {
-  swept_at_ = now;
+  for (auto& [sender, account] : accounts_) {
+    if (account.latest && account.latest->until <= now) account.latest.reset();
+  }
   std::erase_if(heavy_, [now](const auto& one) { return one.second.until <= now; });
   std::erase_if(accounts_, [now](const auto& one) {
     return !one.second.share.IsUsedUp(now - OverrunShare::kRemembered);

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 
 #include "raft/types.h"
 #include "src/server/scheduler/overrun_share.h"
@@ -41,16 +42,15 @@ class HeavySenders {
  private:
   struct Heavy {
     AverageCost average;
-    raft::Time until = raft::Time::min();
+    raft::Time until{0};
   };
   struct Account {
     OverrunShare share{OverrunShare::kLongCredit};
-    Heavy latest;
+    std::optional<Heavy> latest;
   };
 
   std::map<WriteSender, Account> accounts_;
   std::map<WriteSender, Heavy> heavy_;
-  raft::Time swept_at_{0};
 };
 
 }  // namespace quorate::server

@@ -17,6 +17,7 @@ class WriteLane {
   struct Waiting {
     Sender sender;
     std::uint64_t cost = 0;
+    std::uint64_t lead = 0;  // the part of the cost that delays only the user's later turns
   };
   using Place = typename std::list<Waiting>::iterator;
   // One user's part of the lane. It must not move while it holds or waits for anything.
@@ -52,9 +53,10 @@ class WriteLane {
   // one that does not fit, which would otherwise starve.
   std::optional<Sender> NextTurn() {
     if (turns_.empty()) return std::nullopt;
-    const auto [turn, share] = *turns_.begin();
+    const auto [due, share] = *turns_.begin();
     const Waiting& first = share->waiting.front();
     if (!Fits(first.cost)) return std::nullopt;
+    const std::uint64_t turn = due + first.lead;
     share->last_turn = turn;
     virtual_time_ = std::max(virtual_time_, turn - first.cost) + first.cost / turns_.size();
     return first.sender;
@@ -83,13 +85,14 @@ class WriteLane {
     if (share.waiting.empty() || !Fits(share, share.waiting.front().cost)) return DropTurn(share);
     if (share.turn) return;
     const std::uint64_t start = std::max(share.last_turn, virtual_time_);
-    share.turn = turns_.emplace(start + share.waiting.front().cost, &share);
+    const Waiting& first = share.waiting.front();
+    share.turn = turns_.emplace(start + first.cost - first.lead, &share);
   }
 
   std::uint64_t window_;
   std::uint64_t held_ = 0;
   std::uint64_t virtual_time_ = 0;
-  std::multimap<std::uint64_t, Share*> turns_;  // by the virtual time at which each turn ends
+  std::multimap<std::uint64_t, Share*> turns_;  // by the virtual time at which each turn is due
 };
 
 }  // namespace quorate::server

@@ -6,6 +6,7 @@
 
 #include "src/server/scheduler/overrun_share.h"
 #include "src/server/scheduler/range_timer.h"
+#include "src/server/scheduler/write_pacer.h"
 #include "tests/unit/server/scheduler/model_leader.h"
 
 namespace quorate::server::slow_ranges_test {
@@ -25,8 +26,6 @@ void Teach(ModelLeader& leader, std::uint64_t nanos_per_unit, std::uint64_t pric
     leader.Add({1}, 1, kRange, price);
     leader.RoundTrips();
   }
-  leader.now += OverrunShare::kMaxRest;  // Their rest ends.
-  leader.scheduler.Sweep(leader.now);
 }
 
 Expense ExpenseOfLast(const ModelLeader& leader) {
@@ -43,16 +42,57 @@ TEST(SlowRanges, FewEnterTheLogWhileOverrunsRest) {
         for (std::uint64_t i = 0; i < 64; ++i) leader.Add({1 + i % senders}, 1, kRange, price);
         SCOPED_TRACE(testing::Message() << nanos << " ns, " << price << ", " << senders);
         raft::Duration total{0};
+        WritePacer pacer;
         while (!leader.log.empty()) {
           const raft::Duration round = leader.TimeOf(leader.Commit().size() * price);
+          pacer.OnApplied(Expense::kUnpacedRange, round, leader.now);
           EXPECT_LE(round, 2 * WriteScheduler::kMaxBurst);
           total += round;
+          const bool has_room = pacer.Open(/*flushing=*/false, leader.now).unpaced_ranges;
+          leader.scheduler.SetOpenLanes({.overrun = false, .unpaced_ranges = has_room});
         }
         EXPECT_LE(total, OverrunShare::kLongCredit / OverrunShare::kPeriodFactor +
                              2 * WriteScheduler::kMaxBurst);
       }
     }
   }
+}
+
+TEST(SlowRanges, EachIsAnOverrunOnceTheUnpacedOnesHaveUsedTheirShare) {
+  ModelLeader leader;
+  Teach(leader, 350, kCount);
+  leader.scheduler.SetOpenLanes({.unpaced_ranges = false});
+  leader.Add({1}, 1, kRange, kCount);
+  EXPECT_EQ(ExpenseOfLast(leader), Expense::kOverrun);
+}
+
+TEST(SlowRanges, AnOccasionalOneOfANewSenderIsNotDeferred) {
+  ModelLeader leader;
+  Teach(leader, 1'000, kCount);
+  leader.Add({2}, 1, kRange, kCount);
+  EXPECT_GT(leader.scheduler.ExpectedTimeOf(leader.log.back().ticket), 0ms);
+  EXPECT_EQ(ExpenseOfLast(leader), Expense::kOverrun);
+  EXPECT_EQ(leader.RoundTrips(), 1);
+}
+
+TEST(SlowRanges, AWholeBonusPaysForNoOtherRangeOfItsChain) {
+  ModelLeader leader;
+  Teach(leader, 1'000, kCount);
+  leader.Add({2}, 3, kRange, kCount);
+  EXPECT_EQ(leader.Commit().size(), 1U);
+}
+
+TEST(SlowRanges, ADeferredOneIsNotOvertakenByLaterOnes) {
+  ModelLeader leader;
+  leader.nanos_per_unit = 1'000;
+  leader.Add({1}, 1, kRange, 5 * kCount);
+  leader.RoundTrips();
+  leader.Add({2}, 1, kRange, 5 * kCount);
+  leader.scheduler.SetOpenLanes({.overrun = false});
+  leader.Add({1}, 1, kRange, 5 * kCount);
+  leader.Commit();
+  leader.scheduler.SetOpenLanes({});
+  EXPECT_EQ(leader.scheduler.Next().value().ticket, 1U);
 }
 
 TEST(SlowRanges, TheBonusesOfCheapWritesPayForFew) {
@@ -87,8 +127,8 @@ TEST(SlowRanges, ALightLoadDoesNotWaitForTheRestOfAnotherSender) {
 TEST(SlowRanges, TheFirstDeferralPacesTheRangesBehindIt) {
   ModelLeader leader;
   leader.nanos_per_unit = 1'000;
-  leader.Add({1}, 20, kRange, 2 * kCount);
   leader.scheduler.SetOpenLanes({.overrun = false});
+  leader.Add({1}, 20, kRange, 2 * kCount);
   EXPECT_TRUE(leader.Commit().empty());
   leader.scheduler.SetOpenLanes({});
   leader.StartQueued();
@@ -103,8 +143,9 @@ TEST(SlowRanges, AShortRangeAfterABulkOneDoesNotRest) {
   leader.nanos_per_unit = 1'000;
   leader.Add({1}, 1, kRange, 600'000);
   leader.RoundTrips();
+  leader.scheduler.SetOpenLanes({.overrun = false});
   leader.Add({1}, 1, kRange);
-  EXPECT_EQ(ExpenseOfLast(leader), Expense::kOrdinary);
+  EXPECT_TRUE(leader.LastIsInLog());
 }
 
 TEST(SlowRanges, AKnownSenderIsPacedAndNotDeferred) {
@@ -123,7 +164,7 @@ TEST(SlowRanges, OneAtATimeWithinTheBonusNeedsNoRest) {
   ModelLeader leader;
   Teach(leader, 350, kCount);
   leader.Add({1}, 1, kRange, kCount);
-  EXPECT_EQ(ExpenseOfLast(leader), Expense::kOrdinary);
+  EXPECT_EQ(ExpenseOfLast(leader), Expense::kUnpacedRange);
   leader.Add({1}, 1, kRange, kCount);
   EXPECT_EQ(ExpenseOfLast(leader), Expense::kOverrun);
 }
@@ -132,9 +173,12 @@ TEST(SlowRanges, ShortRangesOfOthersDoNotRestAndTheSendersOwnRecover) {
   ModelLeader leader;
   Teach(leader, 1'000, kCount);
   leader.Add({1}, 300, kRange);
+  leader.scheduler.SetOpenLanes({.overrun = false});
   leader.Add({2}, 1, kRange);
   EXPECT_TRUE(leader.LastIsInLog());
-  EXPECT_EQ(ExpenseOfLast(leader), Expense::kOrdinary);
+  EXPECT_EQ(ExpenseOfLast(leader), Expense::kUnpacedRange);
+  leader.scheduler.SetOpenLanes({});
+  leader.StartQueued();
   EXPECT_LE(leader.RoundTrips(), 2);
 }
 

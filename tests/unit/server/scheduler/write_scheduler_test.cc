@@ -218,12 +218,31 @@ TEST(WritePacer, ExpensiveWritesLeaveMostOfTheTimeToOthers) {
   for (const raft::Duration each : {1ms, 30ms, 400ms}) {
     EXPECT_NEAR(ShareOfApplier(Expense::kOrdinary, each), 1, 0.01);
     EXPECT_NEAR(ShareOfApplier(Expense::kOverrun, each), 1.0 / 3, 0.01);
-    EXPECT_NEAR(ShareOfApplier(Expense::kOverrun, each, each), (each > 1ms ? 2.0 : 1.0) / 3, 0.01);
+    EXPECT_NEAR(ShareOfApplier(Expense::kOverrun, each, each), 2.0 / 3, 0.01);
     EXPECT_NEAR(ShareOfApplier(Expense::kBulk, each), 1.0 / 3, 0.01);
   }
-  for (const raft::Duration expected : {1ms, 3ms}) {
-    EXPECT_NEAR(ShareOfApplier(Expense::kOverrun, 2ms, expected), 1.0 / 3, 0.01);
+  EXPECT_NEAR(ShareOfApplier(Expense::kOverrun, 2ms, 1ms), 4.0 / 9, 0.01);
+  for (const raft::Duration expected : {3ms, 30ms}) {
+    EXPECT_LT(ShareOfApplier(Expense::kOverrun, 2ms, expected), 0.68);
   }
+}
+
+TEST(WritePacer, PacedAndUnpacedRangesShareTwoThirds) {
+  WritePacer pacer;
+  raft::Duration busy{0};
+  for (raft::Time now{0}; now < 100s; now += 100us) {
+    const WriteScheduler::OpenLanes open = pacer.Open(/*flushing=*/false, now);
+    if (open.overrun) pacer.OnStarted(30ms, now);
+    if (open.unpaced_ranges) pacer.OnApplied(Expense::kUnpacedRange, 2ms, now);
+    busy += (open.overrun ? 30ms : 0ms) + (open.unpaced_ranges ? 2ms : 0ms);
+  }
+  EXPECT_NEAR(busy / std::chrono::duration<double>(100s), 2.0 / 3, 0.01);
+}
+
+TEST(WritePacer, ALongRangeLeavesRoomForUnpacedOnes) {
+  WritePacer pacer;
+  for (int i = 0; i < 3; ++i) pacer.OnStarted(1s, 10s);
+  EXPECT_TRUE(pacer.Open(/*flushing=*/false, 10s).unpaced_ranges);
 }
 
 TEST(WritePacer, AnOverrunPaysInAdvanceAndSettlesTheDifference) {
