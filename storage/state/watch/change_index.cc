@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <string_view>
+#include <tuple>
 
 #include "storage/state/watch/page_builder.h"
 
@@ -69,7 +70,8 @@ std::optional<std::vector<ChangeIndex::Slice>> ChangeIndex::Find(const ChangeLog
     if (by_key == nullptr) return std::nullopt;
     number = blocks.back()->number + 1;
     more = length > 0 && blocks.back()->last_index.load(std::memory_order_acquire) <= range.through;
-    Slice slice(std::move(blocks), std::move(by_key), range);
+    const bool exact = length == 0 || (more && ReadAt(blocks, 0).index > range.after);
+    Slice slice(std::move(blocks), std::move(by_key), range, exact);
     if (!slice.empty()) slices.push_back(std::move(slice));
   }
   return slices;
@@ -91,19 +93,26 @@ KeyChange ChangeIndex::ReadAt(const std::vector<BlockPtr>& blocks, Place place) 
 
 ChangeIndex::Places ChangeIndex::Sort(const std::vector<BlockPtr>& blocks,
                                       const ChangeRange* range) {
-  std::vector<std::pair<std::string_view, Place>> keys;
+  std::vector<std::tuple<std::string_view, Place, int>> keys;
+  bool weighed = weigh_ != nullptr;
   for (std::size_t i = 0; i < blocks.size(); ++i) {
     const std::size_t end = blocks[i]->used.load(std::memory_order_acquire);
     for (std::size_t at = 0; at < end; ++examined_) {
       const auto place = static_cast<Place>(i << kPlaceOffsetBits | at);
       const KeyChange change = blocks[i]->Read(at);
       if (range != nullptr && !IsWithin(*range, change)) continue;
-      if (filter_ == nullptr || filter_(change)) keys.emplace_back(change.key, place);
+      const std::optional<int> weight = weigh_ != nullptr ? weigh_(change) : std::nullopt;
+      if (weight != 0) keys.emplace_back(change.key, place, weight.value_or(0));
+      weighed = weighed && weight;
     }
   }
-  std::ranges::sort(keys, {}, [](const auto& key) { return key.first; });
-  auto by_key = std::make_shared<std::vector<Place>>(keys.size());
-  std::ranges::transform(keys, by_key->begin(), [](const auto& key) { return key.second; });
+  std::ranges::sort(keys, {}, [](const auto& key) { return std::get<0>(key); });
+  auto by_key = std::make_shared<Sorted>(Sorted{
+      std::vector<Place>(keys.size()), std::vector<std::int32_t>(weighed ? keys.size() + 1 : 0)});
+  for (std::size_t i = 0; i < keys.size(); ++i) {
+    by_key->places[i] = std::get<1>(keys[i]);
+    if (weighed) by_key->sums[i + 1] = by_key->sums[i] + std::get<2>(keys[i]);
+  }
   return by_key;
 }
 
@@ -115,8 +124,8 @@ std::vector<ChangeIndex::Place> ChangeIndex::Search(const Places& by_key,
   const auto key_at = [&](Place place) { return ReadAt(blocks, place).key; };
   const WatchedRange& range = builder.range();
   std::vector<Place> found{0};
-  auto place = std::ranges::lower_bound(*by_key, range.first, {}, key_at);
-  for (; place != by_key->end() && range.Contains(key_at(*place)); ++place) {
+  auto place = std::ranges::lower_bound(by_key->places, range.first, {}, key_at);
+  for (; place != by_key->places.end() && range.Contains(key_at(*place)); ++place) {
     if (*place != 0) found.push_back(*place);
   }
   std::ranges::sort(found);
@@ -144,10 +153,21 @@ ChangeIndex::Places ChangeIndex::Load(const ChangeLog& log, std::size_t length,
   return run.by_key;
 }
 
-ChangeIndex::Slice::Slice(std::vector<BlockPtr> blocks, Places by_key, const ChangeRange& range)
-    : blocks_(std::move(blocks)), by_key_(std::move(by_key)), rest_(*by_key_) {
+ChangeIndex::Slice::Slice(std::vector<BlockPtr> blocks, Places by_key, const ChangeRange& range,
+                          bool exact)
+    : blocks_(std::move(blocks)),
+      by_key_(std::move(by_key)),
+      rest_(by_key_->places),
+      exact_(exact) {
   if (!range.last.empty()) rest_ = rest_.first(CountBelow(range.last));
   SkipTo(range.first);
+}
+
+std::optional<std::int32_t> ChangeIndex::Slice::WeightBelow(std::string_view last) const {
+  const std::vector<std::int32_t>& sums = by_key_->sums;
+  if (!exact_ || sums.empty()) return std::nullopt;
+  const auto first = static_cast<std::size_t>(rest_.data() - by_key_->places.data());
+  return sums[first + (last.empty() ? size() : CountBelow(last))] - sums[first];
 }
 
 std::size_t ChangeIndex::Slice::CountBelow(std::string_view key) const {

@@ -32,12 +32,14 @@ struct ChangeRange {
 // which takes four bytes per change. Writes pay nothing. Not thread-safe.
 class ChangeIndex {
  public:
-  using Filter = bool (*)(const KeyChange& change);
+  // Returns nullopt if the weight is unknown.
+  using Weigh = std::optional<int> (*)(const KeyChange& change);
   class Slice;
 
   ChangeIndex() = default;
-  // The index holds only the changes that pass the filter. Offer() must not be used then.
-  explicit ChangeIndex(Filter filter) : filter_(filter) {}
+  // The index leaves out the changes of weight 0, and needs four more bytes for each other one.
+  // Offer() must not be used then.
+  explicit ChangeIndex(Weigh weigh) : weigh_(weigh) {}
 
   // Offers the changes in (after, through] to `builder` until its page ends, but may leave out
   // those outside its range. Returns false if a part of the index range has been compacted.
@@ -55,7 +57,12 @@ class ChangeIndex {
   using BlockPtr = std::shared_ptr<const ChangeLog::Block>;
   // The block within a run, and the offset within that block. The order is that of the log.
   using Place = std::uint32_t;
-  using Places = std::shared_ptr<const std::vector<Place>>;  // in the order of their keys
+  struct Sorted {
+    std::vector<Place> places;  // in the order of their keys
+    // The total weight before each place and before the end. Empty unless all weights are known.
+    std::vector<std::int32_t> sums;
+  };
+  using Places = std::shared_ptr<const Sorted>;
   struct Run {
     std::vector<std::weak_ptr<const ChangeLog::Block>> blocks;
     Places by_key;
@@ -69,7 +76,7 @@ class ChangeIndex {
   Places Sort(const std::vector<BlockPtr>& blocks, const ChangeRange* range);
   Places Load(const ChangeLog& log, std::size_t length, std::vector<BlockPtr>& blocks);
 
-  Filter filter_ = nullptr;
+  Weigh weigh_ = nullptr;
   std::map<std::pair<std::uint64_t, std::size_t>, Run> runs_;  // by first block and length
   std::size_t examined_ = 0;
 };
@@ -77,7 +84,8 @@ class ChangeIndex {
 // Changes in the order of their keys. They stay valid while the slice and the log exist.
 class ChangeIndex::Slice {
  public:
-  Slice(std::vector<BlockPtr> blocks, Places by_key, const ChangeRange& range);
+  // `exact` is true if `by_key` has no change outside the indexes of `range`.
+  Slice(std::vector<BlockPtr> blocks, Places by_key, const ChangeRange& range, bool exact);
 
   bool empty() const { return rest_.empty(); }
   std::size_t size() const { return rest_.size(); }
@@ -86,6 +94,9 @@ class ChangeIndex::Slice {
   void PopFront() { Drop(1); }
   // Drops the changes of lower keys.
   void SkipTo(std::string_view key) { Drop(CountBelow(key)); }
+  // The total weight of the changes below `last`, which may be empty for no bound. Returns nullopt
+  // if the caller must visit them, because some lie outside the range or have no known weight.
+  std::optional<std::int32_t> WeightBelow(std::string_view last) const;
 
  private:
   std::size_t CountBelow(std::string_view key) const;
@@ -95,6 +106,7 @@ class ChangeIndex::Slice {
   Places by_key_;
   std::span<const Place> rest_;
   KeyChange front_;
+  bool exact_;
 };
 
 }  // namespace quorate::storage

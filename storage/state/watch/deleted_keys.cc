@@ -48,7 +48,8 @@ void DeletedKeys::Enqueue(std::size_t slice) {
   }
 }
 
-DeletionIndex::DeletionIndex() : index_([](const KeyChange& change) { return !change.value; }) {}
+DeletionIndex::DeletionIndex()
+    : index_([](const KeyChange& change) { return std::optional(change.value ? 0 : 1); }) {}
 
 std::optional<DeletedKeys> DeletionIndex::Find(const ChangeLog& log, const ChangeRange& range) {
   auto deletions = index_.Find(log, range, kMaxExaminedPerFind);

@@ -31,9 +31,7 @@ std::optional<int> KeysAddedBy(const KeyChange& change) {
 
 RangeCounter::RangeCounter() : RangeCounter(Limits()) {}
 
-RangeCounter::RangeCounter(const Limits& limits)
-    : limits_(limits),
-      turnover_([](const KeyChange& change) { return KeysAddedBy(change) != 0; }) {}
+RangeCounter::RangeCounter(const Limits& limits) : limits_(limits), turnover_(KeysAddedBy) {}
 
 Result<std::optional<RangeCounter::Part>> RangeCounter::Count(const Query& query, Work& work) {
   if (query.index < index_) return std::nullopt;
@@ -142,6 +140,10 @@ std::optional<std::int64_t> RangeCounter::GrowthOf(const Query& query, std::stri
                                                    std::vector<ChangeIndex::Slice> turnover) {
   std::int64_t growth = 0;
   for (ChangeIndex::Slice& slice : turnover) {
+    if (const std::optional<std::int32_t> whole = slice.WeightBelow(last)) {
+      growth += *whole;
+      continue;
+    }
     for (; !slice.empty() && PrecedesBound(slice.front().key, last); slice.PopFront()) {
       ++steps_;
       const KeyChange& change = slice.front();

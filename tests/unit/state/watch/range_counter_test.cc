@@ -54,6 +54,23 @@ TEST_F(Counter, CountsThePastAfterMoreOtherChangesThanACallFollows) {
   EXPECT_EQ(work_.bytes_read, 0U);
 }
 
+TEST_F(Counter, DoesNotVisitEachCreatedKeyAgain) {
+  constexpr std::uint64_t kCreated = 10'000;
+  const raft::Index before = db_->applied().index;
+  std::vector<wire::Command> commands{DeleteCommand("h/1500")};
+  for (std::uint64_t i = 0; i < kCreated; ++i) {
+    commands.push_back(PutCommand("h/x" + std::to_string(i * 7'919 % kCreated), ""));
+    if (i == kCreated / 2) commands.push_back(DeleteCommand("h/1700"));
+  }
+  ApplyAll(commands);
+  EXPECT_EQ(Count("h/", "h0", before + 1'001), 1'999U);
+  EXPECT_EQ(Count("h/1600", "h/x5", before), 400U);
+  EXPECT_EQ(Count("h/", "h0", before), 1'000U);
+  counter_.TakeLookups();
+  EXPECT_EQ(Count("h/", "h0", before), 1'000U);
+  EXPECT_LT(counter_.TakeLookups(), kCreated / 64 / 2);
+}
+
 TEST_F(Counter, ReadsOnlyTheChangedSegmentElsewhere) {
   EXPECT_EQ(Count("p/", "p0"), 1000U);
   ApplyAll({PutCommand("p/1550a", "")});
