@@ -9,6 +9,7 @@ import unittest
 from cluster import wait_until
 from etcd_client import GrpcError, b64
 from etcd_support import EtcdTest, keys_under
+from support import Cluster
 
 OUT_OF_RANGE, UNAVAILABLE = 11, 14
 HAS_LEADER = {"hasleader": "true"}
@@ -211,15 +212,16 @@ class ShortRetention(ShortRetentionTest):
 
     def test_a_frozen_member_does_not_hold_up_each_cancellation(self):
         leader, position = self.cluster.leader(), self.put("other")
+        asking, frozen = (node for node in self.cluster if node is not leader)
         keys = [f"lost/{number}" for number in range(200)]
         self.put_keys(keys)
+        self.install_a_snapshot(asking)
         self.pass_the_retention()
-        frozen = next(node for node in self.cluster if node is not leader)
-        self.check_cancelled(leader, position, keys[0])  # opens the connections to the members
+        self.check_cancelled(asking, position, keys[0])  # opens the connections to the members
         before = self.count_compacted(frozen)
         frozen.pause()
         self.addCleanup(frozen.resume)
-        stream = self.grpc(leader).stream("Watch")
+        stream = self.grpc(asking).stream("Watch")
         for key in keys:
             stream.send(create_request={"key": key, "start_revision": position + 1})
         cancelled = sum(stream.receive().canceled for _ in range(2 * len(keys)))
@@ -227,6 +229,15 @@ class ShortRetention(ShortRetentionTest):
         frozen.resume()
         self.cluster.quorate("history", "status", ids=(frozen.id,))
         self.assertLess(self.count_compacted(frozen) - before, len(keys) // 2)
+
+    def test_a_node_that_has_seen_the_changes_asks_no_other_member(self):
+        position = self.put("other")
+        self.put("seen")
+        self.pass_the_retention()
+        asked, *others = self.cluster
+        before = [self.count_compacted(node) for node in others]
+        self.check_cancelled(asked, position, "seen")
+        self.assertEqual([self.count_compacted(node) for node in others], before)
 
     def test_a_raft_snapshot_cancels_no_watch_that_another_member_knows_about(self):
         leader = self.cluster.leader()
@@ -238,6 +249,46 @@ class ShortRetention(ShortRetentionTest):
         self.install_a_snapshot(second)
         self.restart(leader)
         self.assertGreater(self.last_position(stream, position), position)
+
+
+class HeldVersion(ShortRetentionTest):
+    size = 1
+    flags = (*ShortRetentionTest.flags, "--hold-feature-version", "22")
+
+    def test_a_quiet_watch_is_told_its_position_because_an_older_release_may_follow(self):
+        stream, position = self.watch(self.cluster[1], key="quiet")
+        self.pass_the_retention()
+        self.restart(self.cluster[1])
+        self.assertGreater(self.last_position(stream, position), position)
+
+
+class Restore(ShortRetentionTest):
+    size = 1
+
+    def restore(self, backup, *flags):
+        """The test continues with the new cluster."""
+        self.cluster = Cluster(3, flags=(*self.flags, "--restore", str(backup), *flags))
+        self.addCleanup(self.cluster.stop)
+        self.cluster.serve_etcd()
+        self.cluster.__enter__()
+        self.cluster.wait_ready()
+        for node in self.cluster:
+            node.flags = [flag for flag in node.flags if flag not in ("--restore", str(backup))]
+
+    def test_only_a_watch_of_the_new_cluster_resumes(self):
+        backup = self.cluster.directory / "backup"
+        saved = self.put("other")
+        self.cluster.administer("backup", backup)
+        lost = self.put("lost")
+        for flags in ((), ("--short-revisions",)):
+            self.restore(backup, *flags)
+            position = self.put("other")
+            self.pass_the_retention()
+            self.restart(self.cluster[1])
+            for node in self.cluster:
+                self.check_cancelled(node, saved, "unchanged")
+                self.check_cancelled(node, lost, "lost")
+                self.check_resumes(node, position, f"quiet{node.id}")
 
 
 if __name__ == "__main__":

@@ -50,8 +50,10 @@ struct Node {
   std::string version{kEtcdVersion};                   // the etcd release that the port reports
   int max_txn_operations = kDefaultEtcdTxnOperations;  // in one list of a Txn
   Store* store = nullptr;                              // for snapshots and hashes
-  // The last floor that a client has set, as with Compact, or 0 if this node remembers none.
+  // The last floor that Compact or a restore has set, or 0 if this node remembers none.
   std::function<std::uint64_t()> requested_floor = [] { return std::uint64_t{0}; };
+  // This node has seen no change up to this revision, as after a Raft snapshot.
+  std::function<std::uint64_t()> summary_start = [] { return UINT64_MAX; };
   ResumeForecast resume_forecast{};  // set when the node begins to stop
   // Starts defragmenting this node's database, and returns at once.
   std::function<void()> defragment = [] {};

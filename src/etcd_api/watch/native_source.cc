@@ -218,9 +218,12 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
     return permissions;
   }
 
+  // All members summarize the same changes, so only a node that has missed some asks the others.
+  // Each inquiry takes a round trip, for which the connection's other watches wait.
   void OnCompacted(Error error, PageRead read) {
     QuietRange quiet{read.request.range, read.request.after};
     error.have = std::max(error.have, quiet.after + 2);
+    if (quiet.after >= node_.summary_start()) return read.done(tl::make_unexpected(error));
     AskOthers(std::move(quiet),
               [error = std::move(error), done = std::move(read.done)](const OthersAnswer& answer) {
                 if (answer.unchanged_through == 0) return done(tl::make_unexpected(error));

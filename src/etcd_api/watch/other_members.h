@@ -1,5 +1,5 @@
 // Asks the other members whether a range is unchanged. Each member knows only the changes that it
-// has applied itself, and merges them in its own way, so one may know what another does not.
+// has applied itself, so one may know what another does not.
 #pragma once
 
 #include <cstdint>

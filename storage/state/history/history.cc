@@ -108,6 +108,7 @@ void History::OnNewIncarnation(raft::Index index, KeySpace& rows) {
     state_.status.resumed_at = index;
   } else {
     RaiseFloor(index);
+    requested_floor_ = index;  // Like a compaction, a restore also ends quiet watches.
   }
   WriteState(rows);
 }

@@ -107,6 +107,12 @@ class ChangeLog {
     return compacted_through_;
   }
 
+  // Nothing is known about the changes up to this index, not even their summary.
+  raft::Index summary_start() const {
+    const MutexLock lock(mutex_);
+    return forgotten_.start();
+  }
+
   // Returns compacted_through() if that is above `after`, and the changes in between are known to
   // lie outside [first, last). Otherwise returns `after`. An empty `last` means no upper bound.
   raft::Index SkipUnchanged(std::string_view first, std::string_view last, raft::Index after) const;
