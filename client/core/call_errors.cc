@@ -3,6 +3,7 @@
 #include <iterator>
 #include <map>
 
+#include "client/common/shell_word.h"
 #include "client/types/earlier_calls.h"
 #include "client/types/errors.h"
 
@@ -112,7 +113,7 @@ std::string RouteAdvice(const Call& call, const NodeTable& nodes) {
   const ErrorCode cause = leader->trouble.code;
   if (cause != ErrorCode::kCannotConnect && cause != ErrorCode::kDeadline) return "";
   return ". If the leader is reachable only through a tunnel or a proxy, use --route " +
-         leader->address + "=HOST:PORT (Options::routes in C++)";
+         ShellWord(leader->address) + "=HOST:PORT (Options::routes in C++)";
 }
 
 Error NodeTooOldError(const Node& node, const Call& call) {

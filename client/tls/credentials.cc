@@ -7,6 +7,7 @@
 
 #include "client/tls/alpn.h"
 #include "client/tls/openssl_use.h"
+#include "client/tls/pem_file.h"
 #include "client/tls/revocation.h"
 
 namespace quorate::tls {
@@ -48,6 +49,9 @@ Credentials::Loaded Credentials::Load(const Files& files) {
   const auto fail = [](const std::string& file, const std::string& reason) {
     return tl::make_unexpected(file + ": " + reason);
   };
+  for (const std::string* file : {&files.ca, &files.certificate, &files.key}) {
+    if (const auto valid = ValidatePemSize(*file); !valid) return fail(*file, valid.error());
+  }
   const OpenSslUse openssl;
   if (!openssl) return fail(files.ca, "the process is exiting");
   std::shared_ptr<Credentials> credentials(new Credentials());

@@ -89,7 +89,7 @@ void FindOutdatedAddresses(const Histories& nodes, Findings& findings) {
                           " reaches it at " + Escape(moved_to) +
                           ". New nodes use the recorded address",
            .advice = "if the recorded address no longer leads to that member, run `" +
-                     MemberMoveCommand(peer.id, Escape(moved_to), VoterCount(*node.status())) +
+                     MemberMoveCommand(peer.id, moved_to, VoterCount(*node.status())) +
                      "`. If it is the right one, as behind a proxy or NAT or during a move, keep "
                      "it and correct --cluster, or use --peer-route. If this cluster runs on "
                      "copied data directories, stop it instead",

@@ -5,6 +5,7 @@
 #include <cmath>
 #include <map>
 
+#include "client/common/shell_word.h"
 #include "src/diagnosis/diagnosis.h"
 #include "src/format/escape.h"
 
@@ -268,7 +269,7 @@ Finding DescribeNeverStarted(const PeerStatus& peer) {
           .description = "member " + id + " at " + Escape(peer.address) +
                          " was added, but has never been reached",
           .advice =
-              "run `quorate member add " + id + "=" + Escape(peer.address) +
+              "run `quorate member add " + ShellWord(id + "=" + peer.address) +
               "` (with --learner if it must not vote), which shows how to start the node and waits "
               "for it. If the node is running, check its log, address and firewall. To cancel, run "
               "`quorate member remove " +

@@ -101,7 +101,8 @@ std::vector<std::string> PrepareArguments(const CLI::App& app, std::vector<std::
   for (std::size_t i = 0; i < words.size(); ++i) {
     std::string& word = words[i];
     const bool list = word.starts_with('[') && word.ends_with(']');
-    if (after_double_dash || list || is_dashed_value(word)) {
+    const bool looks_escaped = UnescapeArgument(word) != word;
+    if (after_double_dash || list || looks_escaped || is_dashed_value(word)) {
       word = EscapeArgument(std::move(word));
     } else if (word == "--") {
       after_double_dash = true;

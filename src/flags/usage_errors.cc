@@ -3,6 +3,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 
+#include "client/common/shell_word.h"
 #include "src/flags/aliases.h"
 #include "src/flags/arguments.h"
 #include "src/flags/configuration.h"
@@ -162,13 +163,9 @@ std::string UsageErrors::DescribeArgument(const std::string& word) const {
 
 // Returns the command line, quoted for a shell, with "--" inserted before words_[at].
 std::string UsageErrors::WithDoubleDash(std::size_t at) const {
-  constexpr std::string_view kPlain =
-      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_./:,=+@%";
   std::string line = app_.get_name();
   for (std::size_t i = 0; i < words_.size(); ++i) {
-    const std::string& word = words_[i];
-    const bool plain = !word.empty() && word.find_first_not_of(kPlain) == std::string::npos;
-    line += (i == at ? " -- " : " ") + (plain ? word : "'" + word + "'");
+    line += (i == at ? " -- " : " ") + ShellWord(words_[i]);
   }
   return line;
 }

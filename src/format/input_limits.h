@@ -11,6 +11,9 @@ namespace quorate::input_limits {
 inline constexpr std::size_t kMaxKeyBytes = 4 << 10;
 inline constexpr std::size_t kMaxPutBytes = 1 << 20;  // a larger value needs a range transaction
 inline constexpr std::size_t kMaxTransactionDepth = 16;
+inline constexpr std::size_t kMaxTransactionParts = 128;
+inline constexpr std::size_t kMaxRangeTransactionParts = 4'096;
+inline constexpr std::size_t kMaxSecretBytes = 256;
 
 inline constexpr std::chrono::seconds kMinLeaseTtl{1};
 inline constexpr std::chrono::seconds kMaxLeaseTtl{9'000'000'000};

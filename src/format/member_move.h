@@ -6,6 +6,7 @@
 #include <string>
 
 #include "client/common/address.h"
+#include "client/common/shell_word.h"
 
 namespace quorate {
 
@@ -17,7 +18,7 @@ inline bool LooksLikeLoopback(const HostPort& address) {
 // A voter that is being moved does not count as available, so one of two needs --force.
 inline std::string MemberMoveCommand(std::uint64_t member, const std::string& address,
                                      std::size_t voters) {
-  return "quorate member move " + std::to_string(member) + " " + address +
+  return "quorate member move " + std::to_string(member) + " " + ShellWord(address) +
          (voters == 2 ? " --force" : "");
 }
 

@@ -8,6 +8,7 @@
 #include <sstream>
 
 #include "client/common/quantity.h"
+#include "client/common/shell_word.h"
 #include "client/testing/faults/notation.h"
 #include "client/testing/faults/replay.h"
 #include "client/testing/faults/report.h"
@@ -20,18 +21,9 @@ using testing::internal::Counted;
 using testing::internal::RunReport;
 using testing::internal::TextOf;
 
-std::string QuoteForShell(const std::string& word) {
-  constexpr std::string_view kPlain =
-      "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+=:,./@%";
-  if (!word.empty() && word.find_first_not_of(kPlain) == std::string::npos) return word;
-  std::string quoted = "'";
-  for (const char c : word) quoted += c == '\'' ? "'\\''" : std::string(1, c);
-  return quoted + "'";
-}
-
 std::string ReplayCommand(const Failure& failure, const std::vector<std::string>& arguments) {
-  std::string command = "quorate test --replay " + QuoteForShell(FormatReplay(failure.faults));
-  for (const std::string& argument : arguments) command += " " + QuoteForShell(argument);
+  std::string command = "quorate test --replay " + ShellWord(FormatReplay(failure.faults));
+  for (const std::string& argument : arguments) command += " " + ShellWord(argument);
   return command;
 }
 

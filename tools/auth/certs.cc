@@ -9,6 +9,7 @@
 #include "tools/auth/certificate_authority.h"
 #include "tools/auth/certs_create.h"
 #include "tools/common/command.h"
+#include "tools/common/credential_files.h"
 #include "tools/common/output.h"
 
 namespace quorate::tools {
@@ -77,8 +78,11 @@ void Print(const tls::RevocationList& list) {
 }
 
 ExitCode ShowCertificates(const Settings& settings, const std::string& path) {
-  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(std::fopen(path.c_str(), "re"),
-                                                             &std::fclose);
+  if (const auto valid = ValidatePemInput(path); !valid) {
+    return PrintError(valid.error()), kExitOther;
+  }
+  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(
+      std::fopen(KeepPemFile(path).c_str(), "re"), &std::fclose);
   if (!file) return PrintError(path + " cannot be read"), kExitOther;
   bool ok = true;
   int count = 0;

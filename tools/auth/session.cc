@@ -40,6 +40,10 @@ ExitCode RevokeSessions(const Settings& settings, const RevokeArguments& argumen
     PrintError("no session is selected: specify session ids, --owner USER or --all");
     return kExitUsage;
   }
+  if (selection.all && (!selection.ids.empty() || !selection.owner.empty())) {
+    PrintError("--all revokes the sessions of every user: omit it, or omit the ids and --owner");
+    return kExitUsage;
+  }
   Client client(settings.client_options());
   const auto reply = client.RevokeSessions(selection, {.node = settings.node});
   if (!reply) return Report(settings, Json(), reply.error());

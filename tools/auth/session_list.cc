@@ -9,6 +9,7 @@
 #include <tuple>
 #include <vector>
 
+#include "base/json_text.h"
 #include "client/recipes/lock_keys.h"
 #include "src/format/base64.h"
 #include "src/format/input_limits.h"
@@ -99,7 +100,7 @@ std::string FormatSessionAge(std::uint64_t seconds) {
 
 std::string SessionText(const Json& row) {
   if (!row.contains("id")) return SessionCells("(none)", "-", "-", "-");
-  const std::string id = row.at("id").dump();
+  const std::string id = JsonText(row.at("id"));
   if (!row.contains("age_seconds")) return SessionCells(id, "(hidden)", "-", "-");
   const std::string bound = row.value("age_at_least", true) ? "at least " : "";
   return SessionCells(id, Escape(row.value("user", "-")), Escape(row.value("address", "unknown")),

@@ -1,5 +1,6 @@
 // quorate user, role, access and whoami: manage users, roles and permissions (RBAC).
 #include <algorithm>
+#include <array>
 #include <cstdio>
 #include <functional>
 #include <map>
@@ -11,6 +12,7 @@
 #include "client/tls/password.h"
 #include "tools/common/column_width.h"
 #include "tools/common/command.h"
+#include "tools/common/credential_files.h"
 #include "tools/common/output.h"
 
 namespace quorate::tools {
@@ -21,6 +23,7 @@ struct UserArguments {
   std::vector<std::string> roles;
   bool new_secret = false;
   std::string new_secret_file;
+  std::string secret_from_file;
   bool no_secret = false;
   std::string limits_text;
 };
@@ -269,7 +272,7 @@ User UpdatedUser(const Access& current, const UserArguments& arguments) {
   if (!arguments.limits_text.empty()) ParseUserLimits(arguments.limits_text, user.limits);
   if (arguments.no_secret) user.has_secret = false;
   if (arguments.new_secret) user.secret = tls::GeneratePassword();
-  if (!arguments.new_secret_file.empty()) user.secret = *ReadSecret(arguments.new_secret_file);
+  if (!arguments.new_secret_file.empty()) user.secret = arguments.secret_from_file;
   return user;
 }
 
@@ -303,6 +306,12 @@ Result<WriteReply> ChangeCurrentAccess(const Settings& settings,
 }
 
 ExitCode SetUser(const Settings& settings, const UserArguments& arguments) {
+  const std::array choices = {arguments.new_secret, !arguments.new_secret_file.empty(),
+                              arguments.no_secret};
+  if (std::ranges::count(choices, true) > 1) {
+    PrintError("give only one of --new-secret, --new-secret-file and --no-secret");
+    return kExitUsage;
+  }
   Access before;
   User user;
   const auto result = ChangeCurrentAccess(settings, [&](const Access& current) {
@@ -459,9 +468,9 @@ std::vector<Command> AddUser(Syntax app) {
   set.Flag("--new-secret", arguments->new_secret,
            "Generate a password and print it on stdout. With --json, it follows the JSON line")
       .NotInConfig();
-  set.Option("--new-secret-file", arguments->new_secret_file,
-             "Set the password to the first line of this file")
-      .Check(CheckSecretFile, "FILE")
+  AddSecretFileOption(set, "--new-secret-file", arguments->new_secret_file,
+                      arguments->secret_from_file,
+                      "Set the password to the first line of this file")
       .NotInConfig();
   set.Flag("--no-secret", arguments->no_secret,
            "Remove the password, so that the user needs a client certificate")

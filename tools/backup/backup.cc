@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/json_text.h"
 #include "base/transfer_window.h"
 #include "client/common/validation.h"
 #include "storage/files/posix_file_system.h"
@@ -398,7 +399,7 @@ class Backup {
       json["warnings"] = pruned.warnings;
       json["error"] = nullptr;
       AddRequestId(settings_, json, "snapshot");
-      Out() << json.dump(-1, ' ', false, Json::error_handler_t::replace) << '\n';
+      Out() << JsonText(json) << '\n';
       return kExitOk;
     }
     char line[160];

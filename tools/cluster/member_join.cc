@@ -5,6 +5,7 @@
 #include <thread>
 #include <utility>
 
+#include "client/common/shell_word.h"
 #include "src/format/escape.h"
 #include "src/format/member_move.h"
 #include "tools/cluster/member_links.h"
@@ -25,8 +26,9 @@ std::string StartCommand(const MemberList& list, const NewMember& new_member) {
   for (const MemberInfo& member : list.members) {
     if (member.id != new_member.id) others += (others.empty() ? "" : ",") + member.address;
   }
-  return "quorated --id " + std::to_string(new_member.id) + " --join " + others +
-         " --data-dir DIR --peer-addr " + new_member.address + " --client-addr HOST:PORT";
+  return "quorated --id " + std::to_string(new_member.id) + " --join " + ShellWord(others) +
+         " --data-dir DIR --peer-addr " + ShellWord(new_member.address) +
+         " --client-addr HOST:PORT";
 }
 
 // Polls the member list, shows the new member's progress, and promotes it once it has caught up.
@@ -192,7 +194,8 @@ std::string CatchUpProgress::Describe() const {
 }
 
 std::string NewMember::AddCommandLine() const {
-  return "quorate member add " + std::to_string(id) + "=" + address + (learner ? " --learner" : "");
+  return "quorate member add " + ShellWord(std::to_string(id) + "=" + address) +
+         (learner ? " --learner" : "");
 }
 
 ExitCode WaitForJoin(const Settings& settings, Interrupt& interrupt, Client& client,

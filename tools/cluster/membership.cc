@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/common/address.h"
+#include "client/common/shell_word.h"
 #include "tools/cluster/member_join.h"
 #include "tools/common/command.h"
 
@@ -86,7 +87,7 @@ class MemberCommands {
         MemberChange::Move(arguments_.id, arguments_.address), std::nullopt,
         "the other members now connect to " + name_ +
             " at the new address. If that does not lead to it yet, restart it with --peer-addr " +
-            arguments_.address + ", or point its name, proxy or NAT rule at it");
+            ShellWord(arguments_.address) + ", or point its name, proxy or NAT rule at it");
   }
 
   // A voter is demoted first, so that its id counts in no quorum while its data directory changes.

@@ -4,6 +4,7 @@
 //   command.h                   the list of commands
 //   settings.h                  global flags (read_arguments.h: the flags of reads)
 //   output.h, exit_code.h       results, errors and exit codes (escape.h: keys and values as text)
+//   credential_files.h          passwords, certificates and keys
 //   request_ids.h               the ids of successful requests
 //   interrupt.h                 Ctrl-C
 //   status_line.h, progress.h   progress on stderr

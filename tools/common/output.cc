@@ -8,6 +8,8 @@
 #include <cstdlib>
 #include <iostream>
 
+#include "base/json_text.h"
+
 namespace quorate::tools {
 namespace {
 
@@ -82,7 +84,7 @@ std::string Describe(const ReadReply& reply, const Sla& sla) {
 }
 
 void PrintJson(const Json& json) {
-  std::cout << json.dump(-1, ' ', false, Json::error_handler_t::replace) << '\n';
+  std::cout << JsonText(json) << '\n';
 }
 
 void AddRequestId(const Settings& settings, Json& json, std::string_view operation,

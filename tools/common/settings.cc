@@ -2,12 +2,12 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <fstream>
 
 #include "client/common/address.h"
 #include "client/common/route.h"
 #include "tools/common/certificate_warning.h"
 #include "tools/common/cluster_id.h"
+#include "tools/common/credential_files.h"
 #include "tools/common/plaintext_sign_in.h"
 
 namespace quorate::tools {
@@ -24,25 +24,16 @@ std::string CheckTraceparent(const std::string& text) {
   return wrong == nullptr ? "" : Quoted(text) + " " + wrong;
 }
 
+std::string CheckPemFile(const std::string& path) {
+  const Validation<> valid = ValidatePemInput(path);
+  return valid ? "" : valid.error();
+}
+
 Parsed<std::string> NormalizeRoute(const std::string& text) {
   return ParseRoute(text).map(&AddressRoute::ToString);
 }
 
 }  // namespace
-
-Parsed<std::string> ReadSecret(const std::string& path) {
-  std::ifstream file(path);
-  std::string secret;
-  std::getline(file, secret);
-  while (!secret.empty() && (secret.back() == '\r' || secret.back() == ' ')) secret.pop_back();
-  if (!secret.empty()) return secret;
-  return tl::make_unexpected(path + " cannot be read, or its first line is empty");
-}
-
-std::string CheckSecretFile(const std::string& path) {
-  const auto secret = ReadSecret(path);
-  return secret ? "" : secret.error();
-}
 
 milliseconds Settings::deadline() const {
   const std::string text = deadline_text.empty() ? kDefaultDeadlineText : deadline_text;
@@ -65,12 +56,15 @@ Options Settings::client_options() const {
     options.observer.on_call = [ids = request_ids](const CallEvent& call) { ids->Record(call); };
   }
   options.tls = tls;
+  for (std::string* path : {&options.tls.authority, &options.tls.certificate, &options.tls.key}) {
+    *path = KeepPemFile(*path);
+  }
   WarnOfExpiringCertificate(tls.certificate);
   options.sign_in.user = user;
   // Never from an argument, which everybody on the machine could read.
   const char* const secret = std::getenv("QUORATE_SECRET");
   if (!secret_file.empty()) {
-    options.sign_in.secret = ReadSecret(secret_file).value_or("");
+    options.sign_in.secret = secret_from_file;
   } else if (!user.empty() && secret != nullptr) {
     options.sign_in.secret = secret;
   }
@@ -125,14 +119,17 @@ void AddGlobalOptions(Syntax app, Settings& settings) {
       .ShowDefault(kDefaultDeadlineText);
   app.Option("--tls-authority", settings.tls.authority,
              "Enable TLS and verify the nodes with this CA certificate file")
+      .Check(CheckPemFile, "FILE")
       .Environment("QUORATE_TLS_AUTHORITY")
       .HiddenWhileEmpty();
   app.Option("--tls-certificate", settings.tls.certificate,
              "Present this client certificate file for mutual TLS")
+      .Check(CheckPemFile, "FILE")
       .Environment("QUORATE_TLS_CERTIFICATE")
       .HiddenWhileEmpty();
   app.Option("--tls-key", settings.tls.key,
              "Read the client certificate's private key from this file")
+      .Check(CheckPemFile, "FILE")
       .Environment("QUORATE_TLS_KEY")
       .HiddenWhileEmpty();
   app.Option("--tls-name", settings.tls.name,
@@ -145,9 +142,8 @@ void AddGlobalOptions(Syntax app, Settings& settings) {
              "(default: the client certificate's identity)")
       .Environment("QUORATE_USER")
       .HiddenWhileEmpty();
-  app.Option("--secret-file", settings.secret_file,
-             "Read the password for --user from the first line of this file")
-      .Check(CheckSecretFile, "FILE")
+  AddSecretFileOption(app, "--secret-file", settings.secret_file, settings.secret_from_file,
+                      "Read the password for --user from the first line of this file")
       .Environment("QUORATE_SECRET_FILE")
       .HiddenWhileEmpty();
   app.Option("--node", settings.node,

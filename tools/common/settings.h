@@ -28,6 +28,7 @@ struct Settings {
   Tls tls{};
   std::string user;         // in whose name; empty: the certificate says it
   std::string secret_file;  // of that user
+  std::string secret_from_file{};
   std::string traceparent{};  // empty: as the environment says
   std::vector<std::string> routes{};  // each FROM=TO
   // With -v or --json, clients made from client_options() record their requests here.
@@ -38,11 +39,6 @@ struct Settings {
   // For large transfers. Unless the user has set a deadline, they continue while they progress.
   BulkClient bulk_client() const;
 };
-
-// The first line of a file. The error is to be shown.
-Parsed<std::string> ReadSecret(const std::string& path);
-// The same as a check of an option.
-std::string CheckSecretFile(const std::string& path);
 
 void AddGlobalOptions(Syntax app, Settings& settings);
 

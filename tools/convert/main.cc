@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 
+#include "base/json_text.h"
 #include "base/standard_files.h"
 #include "src/flags/empty_values.h"
 #include "src/flags/help_layout.h"
@@ -51,7 +52,7 @@ void PrintAsJson(const ConvertOptions& options, const Status& status, const Conv
   json["warnings"] = survey.warnings;
   json["problems"] = survey.problems;
   json["error"] = status ? Json() : Json(status.error().message);
-  std::cout << json.dump(-1, ' ', /*ensure_ascii=*/false, Json::error_handler_t::replace) << '\n';
+  std::cout << JsonText(json) << '\n';
 }
 
 void PrintAsText(const ConvertOptions& options, const Status& status, const ConvertReport& report) {

@@ -6,6 +6,7 @@
 #include <chrono>
 #include <fstream>
 
+#include "base/json_text.h"
 #include "tools/common/output.h"
 
 namespace quorate::tools::doctor {
@@ -83,7 +84,7 @@ ExitCode WriteBundle(Client& client, const std::vector<NodeDocument>& histories,
   }
   ::umask(::umask(0) | S_IRWXO);  // the bundle names clients and hosts
   std::ofstream file(path);
-  file << nodes.dump(1, ' ', false, Json::error_handler_t::replace) << '\n';
+  file << JsonText(nodes, 1) << '\n';
   if (file.flush()) return kExitOk;
   PrintError(path + " could not be written");
   return kExitOther;

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "base/json_text.h"
 #include "client/types/errors.h"
 #include "tools/common/certificate_warning.h"
 #include "tools/common/command.h"
@@ -109,7 +110,7 @@ void PrintExportSummary(const Settings& settings, const ExportArguments& argumen
   json["attached"] = summary.attached_unknown ? Json() : Json(summary.attached);
   json["leased"] = summary.leased;
   json["not_carried_over"] = losses;
-  std::cerr << json.dump() << '\n';
+  std::cerr << JsonText(json) << '\n';
 }
 
 // Writes the pages of a PageReader or SalvageReader, and returns the last one. It stops early if

@@ -273,6 +273,10 @@ std::optional<std::string> DetectTsv(const Source::Head& head) {
 
 }  // namespace
 
+bool IsTableWith(const Source::Head& head, std::string_view separator) {
+  return !PossibleLayouts(head, separator).empty();
+}
+
 const Format kCsvFormat = {
     .name = "csv",
     .description =

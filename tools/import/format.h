@@ -59,6 +59,8 @@ std::optional<std::string> DescribeUnsupportedFormat(std::string_view head);
 // Whether the input may be the output of `scan`: its keys are sorted, and not all of them are
 // quoted.
 bool LooksLikeScanOutput(const Source::Head& head);
+// Whether the input is valid as CSV with this separator.
+bool IsTableWith(const Source::Head& head, std::string_view separator);
 
 extern const Format kDebianFormat;
 extern const Format kEnvFormat;

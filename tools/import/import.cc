@@ -13,12 +13,14 @@
 #include <utility>
 #include <vector>
 
+#include "client/common/shell_word.h"
 #include "tools/common/bulk_writer.h"
 #include "tools/common/command.h"
 #include "tools/import/detection.h"
 #include "tools/import/report.h"
 #include "tools/common/output.h"
 #include "tools/common/progress.h"
+#include "tools/import/text.h"
 
 namespace quorate::tools {
 namespace {
@@ -94,15 +96,29 @@ std::string NameOfInput(const std::string& argument) {
   return argument == "-" ? "stdin" : argument;
 }
 
+// The same import with a decompressor in front of it.
+std::string DecompressingCommand(const Compression& packed, const ImportArguments& arguments) {
+  std::string command(packed.decompress_command);
+  const std::string& file = arguments.file;
+  if (file != "-") command += " " + ShellWord(file.starts_with('-') ? "./" + file : file);
+  command += " | quorate import -";
+  if (arguments.format != kAuto) command += " --format " + arguments.format;
+  if (!arguments.prefix.empty()) command += " " + ShellKeyOption("--prefix", arguments.prefix);
+  if (!arguments.separator.empty()) command += " --separator " + ShellWord(arguments.separator);
+  if (arguments.omit_attached) command += " --omit-attached";
+  if (arguments.dry_run) command += " --dry-run";
+  return command;
+}
+
 // What is wrong with the file itself; nothing: go on. `format` is null unless the user gave one.
 std::optional<std::string> ComplaintOf(Source& source, const Format* format,
-                                       const std::string& argument) {
+                                       const ImportArguments& arguments) {
   const Source::Head head = source.LookAhead();
-  const std::string file = NameOfInput(argument);
+  const std::string file = NameOfInput(arguments.file);
   if (const Compression* packed = source.compression()) {
-    return file + " is compressed with " + std::string(packed->name) + ": " +
-           std::string(packed->decompress_command) + " " + (argument == "-" ? "" : file + " ") +
-           "| quorate import -" + (packed->name == "zip" ? " (if it is a spreadsheet, save it as CSV)" : "");
+    return file + " is compressed with " + std::string(packed->name) +
+           (packed->name == "zip" ? " (if it is a spreadsheet, save it as CSV): " : ": ") +
+           DecompressingCommand(*packed, arguments);
   }
   if (!source.encoding_error().empty()) return file + " " + source.encoding_error();
   if (const auto foreign = DescribeUnsupportedFormat(head.text)) return file + " " + *foreign;
@@ -150,7 +166,7 @@ FormatOptions Import::Options() const {
 // False: there is nothing to read, or nothing that can be.
 bool Import::Begin() {
   format_ = FindFormat(arguments_.format);
-  if (const auto complaint = ComplaintOf(source_, format_, arguments_.file)) {
+  if (const auto complaint = ComplaintOf(source_, format_, arguments_)) {
     intake_.Fail(0, *complaint);
     return false;
   }
@@ -160,6 +176,13 @@ bool Import::Begin() {
   const auto detected = DetectFormat(head, arguments_.file, Options());
   if (!detected) {
     intake_.Fail(0, NameOfInput(arguments_.file) + " " + detected.error());
+    return false;
+  }
+  if (IsOneOf(detected->format->name, {"env", "properties", "lines", "tsv"}) &&
+      !arguments_.separator.empty() && IsTableWith(head, arguments_.separator)) {
+    intake_.Fail(0, NameOfInput(arguments_.file) + " was detected as " + detected->description +
+                        ", which ignores --separator: add --format csv, or --format " +
+                        std::string(detected->format->name));
     return false;
   }
   format_ = detected->format;

@@ -8,6 +8,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/json_text.h"
 #include "tools/import/json_input.h"
 #include "tools/import/text.h"
 
@@ -81,7 +82,7 @@ class JsonStreamReader::Events {
   }
   bool key(std::string& name) {
     if (nested_ > 0) {
-      Append(AnyJson(input_.Take(name)).dump() + ":");
+      Append(JsonText(AnyJson(input_.Take(name))) + ":");
     } else {
       name_ = input_.Take(name);
     }
@@ -168,7 +169,7 @@ class JsonStreamReader::Events {
   // Handles a complete value.
   bool Add(JsonValue value) {
     if (nested_ > 0) {
-      Append(value.kind == JsonValue::Kind::kString ? AnyJson(value.text).dump() : value.text);
+      Append(value.kind == JsonValue::Kind::kString ? JsonText(AnyJson(value.text)) : value.text);
       return true;
     }
     if (!InObject()) {

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/file_system.h"
+#include "base/json_text.h"
 #include "base/standard_files.h"
 #include "src/flags/empty_values.h"
 #include "src/flags/help_layout.h"
@@ -147,7 +148,7 @@ int Finish(const Settings& settings, const Status& status, const Report& report)
     return wrong_argument ? kExitUsage : kExitDamaged;
   }
   const Json json = report.ToJson();
-  std::cout << (settings.json ? json.dump(2) + "\n" : ToText(json)) << std::flush;
+  std::cout << (settings.json ? JsonText(json, 2) + "\n" : ToText(json)) << std::flush;
   if (!std::cout) {
     std::cerr << "quorate-inspect: writing to stdout failed\n";
     return kExitDamaged;

@@ -4,6 +4,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/json_text.h"
 #include "tools/common/output.h"
 
 namespace quorate::inspect {
@@ -32,7 +33,7 @@ std::string Inline(const Json& json) {
   if (json.is_null()) return "-";
   if (json.is_boolean()) return json.get<bool>() ? "yes" : "no";
   if (json.is_string()) return json.get<std::string>();
-  if (json.is_primitive()) return json.dump();
+  if (json.is_primitive()) return JsonText(json);
   std::string out;
   for (const auto& [name, value] : json.items()) {
     if (!out.empty()) out += ", ";

@@ -1,55 +1,62 @@
 #include "tools/kv/delete_range.h"
 
+#include <unistd.h>
+
+#include <csignal>
 #include <iostream>
 #include <utility>
 
 #include "client/common/idempotency_key.h"
+#include "client/common/shell_word.h"
 #include "src/format/arguments.h"
 #include "tools/common/output.h"
 #include "tools/common/progress.h"
+#include "tools/kv/delete_batch.h"
+#include "tools/kv/delete_output.h"
 
 namespace quorate::tools {
 namespace {
 
-// In a form that the shell reads back, whatever the bytes ($'...' knows the escapes).
-std::string ShellWord(const std::string& key) {
-  std::string text = "$'";
-  for (const char c : Escape(key)) {
-    if (c == '\'') text += '\\';
-    text += c;
+// The start is cut at a zero byte, which no argument can hold. It then still lies in the original
+// range, whose bounds were arguments.
+std::string GoOnWith(const Range& left, bool return_previous) {
+  std::string command = "quorate del";
+  const bool has_start = !left.first.empty() && left.first[0] != '\0';
+  if (has_start || left.last.empty()) command += " " + ShellKeyOption("--from", left.first);
+  command += left.last.empty() ? " --yes" : " " + ShellKeyOption("--to", left.last);
+  return return_previous ? command + " --return-previous" : command;
+}
+
+// `error` is null after an interrupt, and after a failure of stdout.
+ExitCode BrokenOff(const Settings& settings, const DeleteOutput& output, std::uint64_t deleted,
+                   const Range& left, bool return_previous, const Error* error) {
+  if (!settings.json || !std::cout) {
+    PrintError(Grouped(deleted) +
+               " keys deleted so far. To resume, run: " + GoOnWith(left, return_previous));
   }
-  return text + "'";
+  if (settings.json) {
+    Json json;
+    json["deleted"] = deleted;
+    AddBytes(json, "resume", left.first);
+    if (error == nullptr) json["interrupted"] = true;
+    json["error"] = error != nullptr ? ToJson(*error) : Json();
+    output.PrintResult(json);
+  } else if (error != nullptr) {
+    PrintError(ToString(*error));
+  }
+  return error != nullptr ? ToExitCode(*error) : kExitInterrupted;
 }
 
-std::string GoOnWith(const Range& left) {
-  if (left.first.empty() && !left.last.empty()) return "quorate del --to " + ShellWord(left.last);
-  return "quorate del --from " + ShellWord(left.first) +
-         (left.last.empty() ? " --yes" : " --to " + ShellWord(left.last));
-}
-
-ExitCode BrokenOff(const Settings& settings, std::uint64_t deleted, const Range& left,
-                   const Error* error) {
-  const std::string advice =
-      Grouped(deleted) + " keys deleted so far. To resume, run: " + GoOnWith(left);
-  if (!settings.json) PrintError(advice);
-  Json json;
-  json["deleted"] = deleted;
-  AddBytes(json, "resume", left.first);
-  if (error != nullptr) return Report(settings, std::move(json), *error);
-  json["interrupted"] = true;
-  json["error"] = nullptr;
-  if (settings.json) PrintJson(json);
-  return kExitInterrupted;
-}
-
-ExitCode Finish(const Settings& settings, std::uint64_t deleted, const WriteReply& last) {
+ExitCode Finish(const Settings& settings, const DeleteOutput& output, std::uint64_t deleted,
+                bool return_previous, const WriteReply& last) {
   if (settings.json) {
     Json json;
     json["deleted"] = deleted;
     json["resume"] = nullptr;
     AddWriteReply(json, last);
-    PrintJsonReply(settings, std::move(json));
-  } else {
+    AddRequestId(settings, json);
+    output.PrintResult(json);
+  } else if (!return_previous) {
     std::cout << deleted << '\n' << std::flush;
   }
   PrintWriteReply(settings, last);
@@ -79,7 +86,7 @@ void AddRangeOptions(Syntax command, Argument key, DeleteRangeArguments& argumen
 }
 
 ExitCode DeleteRange(const Settings& settings, Interrupt& interrupt, const std::string& key,
-                     const DeleteRangeArguments& arguments, const std::string& idempotency_key) {
+                     const DeleteRangeArguments& arguments, const WriteOptions& options) {
   const RangeBounds bounds{arguments.prefix, arguments.from, arguments.to};
   Range left = bounds.range();
   if (!key.empty()) {
@@ -91,28 +98,37 @@ ExitCode DeleteRange(const Settings& settings, Interrupt& interrupt, const std::
     return kExitUsage;
   }
   interrupt.SetHandler([] {});  // the step under way is waited for
+  const bool previous = options.return_previous;
+  if (previous) std::signal(SIGPIPE, SIG_IGN);  // A closed pipe must not take a batch with it.
   Client client(settings.client_options());
+  const bool shares_terminal = previous && IsTerminal(STDOUT_FILENO);
   Progress progress("deleting", 0, settings.verbose, " keys");
+  DeleteOutput output(settings, previous);
   std::uint64_t deleted = 0;
   for (std::uint64_t number = 0;; ++number) {
-    const auto step = client.DeleteRange(
-        left, arguments.step,
-        {.node = settings.node, .idempotency_key = IdempotencyKeyOfStep(idempotency_key, number)});
+    const WriteOptions write{
+        .node = options.node,
+        .idempotency_key = IdempotencyKeyOfStep(options.idempotency_key, number)};
+    const auto [step, items] =
+        previous ? DeleteAndReturnBatch(client, left, arguments.step, write)
+                 : DeletedBatch{.reply = client.DeleteRange(left, arguments.step, write)};
     if (!step) {
       progress.Clear();
-      return BrokenOff(settings, deleted, left, &step.error());
+      RescueItems("these keys may have been deleted, and had these values just before", items);
+      return BrokenOff(settings, output, deleted, left, previous, &step.error());
     }
     deleted += step->deleted;
+    const bool printed = output.PrintPrevious(items);
     if (step->resume.empty()) {
       progress.Clear();
       if (deleted == 0) WarnOfWildcard(settings, arguments.prefix.value_or(""));
-      return Finish(settings, deleted, step->write);
+      return Finish(settings, output, deleted, previous, step->write);
     }
     left.first = step->resume;
-    progress.Update(deleted, 0);
-    if (interrupt.raised()) {
+    if (!shares_terminal) progress.Update(deleted, 0);
+    if (interrupt.raised() || !printed) {
       progress.Clear();
-      return BrokenOff(settings, deleted, left, nullptr);
+      return BrokenOff(settings, output, deleted, left, previous, nullptr);
     }
   }
 }

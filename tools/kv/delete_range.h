@@ -24,6 +24,6 @@ void AddRangeOptions(Syntax command, Argument key, DeleteRangeArguments& argumen
 
 // `key` is what was given as one, which must be nothing.
 ExitCode DeleteRange(const Settings& settings, Interrupt& interrupt, const std::string& key,
-                     const DeleteRangeArguments& arguments, const std::string& idempotency_key);
+                     const DeleteRangeArguments& arguments, const WriteOptions& options);
 
 }  // namespace quorate::tools

@@ -152,6 +152,10 @@ Command AddGet(Syntax app) {
       "  quorate get colour --json\n"
       "  quorate get photo > copy.jpg");
   return {.syntax = get, .run = [arguments](const Settings& settings, Interrupt&) {
+            if (!arguments->read.sla.empty() && arguments->read.level().as_of) {
+              PrintError("--sla reads the current state: omit it, or omit --read as-of");
+              return kExitUsage;
+            }
             Client client(settings.client_options());
             return arguments->keys.size() == 1 ? GetOne(settings, client, *arguments)
                                                : GetSeveral(settings, client, *arguments);

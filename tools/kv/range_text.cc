@@ -16,6 +16,28 @@ constexpr std::string_view kComparisonForms =
     "create-revision KEYS = INDEX, version KEYS = NUMBER, lease KEYS = ID, count KEYS = NUMBER "
     "(also !=, <, <=, >, >=), exists KEYS, missing KEYS, unchanged KEYS since INDEX";
 
+// The names that LineOptions is asked for, in any kind of line.
+constexpr auto kLineOptionNames = std::to_array<std::string_view>({"--as-of",
+                                                                   "--count",
+                                                                   "--descending",
+                                                                   "--from",
+                                                                   "--keep-expiry",
+                                                                   "--keep-lease",
+                                                                   "--keep-value",
+                                                                   "--keys-only",
+                                                                   "--lease",
+                                                                   "--limit",
+                                                                   "--max-create-revision",
+                                                                   "--max-index",
+                                                                   "--min-create-revision",
+                                                                   "--min-index",
+                                                                   "--prefix",
+                                                                   "--return-previous",
+                                                                   "--sort-by",
+                                                                   "--to",
+                                                                   "--ttl",
+                                                                   "--yes"});
+
 // The options of one line. Each Read method takes one, and Finish() reports the first problem.
 class LineOptions {
  public:
@@ -136,21 +158,27 @@ Parsed<Relation> ParseRelationOf(const CompareForm& form, const std::string& wor
 }
 
 Parsed<AnyOperation> ParsePutOptions(TransactionLine line) {
+  if (auto valid = ValidateDataWords(line.first(3)); !valid) {
+    return tl::make_unexpected(valid.error());
+  }
   RangePut put{.key = line[1].text, .value = line[2].text};
   const bool has_ttl = !line[3].is_option();
   LineOptions options(line.subspan(has_ttl ? 4 : 3));
+  std::optional<std::chrono::milliseconds> ttl;
   if (has_ttl) {
-    const auto ttl = ParseTtl(line[3].text);
-    if (!ttl) return tl::make_unexpected(ttl.error());
-    put.ttl = *ttl;
+    const auto parsed = ParseTtl(line[3].text);
+    if (!parsed) return tl::make_unexpected(parsed.error());
+    ttl = *parsed;
   } else {
-    options.Read("--ttl", ParseTtl, put.ttl);
+    options.Read("--ttl", ParseTtl, ttl);
   }
+  put.ttl = ttl.value_or(put.ttl);
   options.Read("--lease", ParseLeaseId, put.lease);
   put.return_previous = options.ReadFlag("--return-previous");
   put.keep_value = options.ReadFlag("--keep-value");
   put.keep_lease = options.ReadFlag("--keep-lease");
   put.keep_expiry = options.ReadFlag("--keep-expiry");
+  if (ttl && put.keep_expiry) options.Fail("a put cannot both keep the key's expiry and set a TTL");
   return options.Finish(SimplestPut(std::move(put)));
 }
 
@@ -180,10 +208,27 @@ Parsed<AnyOperation> ParseGetOptions(TransactionLine line) {
   options.Read("--min-create-revision", ParseCount, read.min_create_revision);
   options.Read("--max-create-revision", ParseCount, read.max_create_revision);
   options.Read("--as-of", ParseRevision, read.as_of);
+  const bool narrowed = (read.limit | read.min_revision | read.max_revision |
+                         read.min_create_revision | read.max_create_revision) != 0;
+  if (read.count_only && narrowed) {
+    options.Fail(
+        "--count counts the whole range: omit --limit and the filters, or use --keys-only");
+  }
   return options.Finish(AnyOperation(RangeOperation(read)));
 }
 
 }  // namespace
+
+Validation<> ValidateDataWords(std::span<const TransactionWord> words) {
+  for (const TransactionWord& word : words) {
+    if (!word.is_option() || std::ranges::count(kLineOptionNames, word.text) == 0) continue;
+    return tl::make_unexpected("the option " + word.text +
+                               " stands in the place of a key or value. Add the missing word, or "
+                               "write \"" +
+                               word.text + "\" in quotes if it is data");
+  }
+  return {};
+}
 
 Parsed<RangeCompare> ParseRangeCompare(TransactionLine line) {
   const std::string& what = line.front().text;
@@ -197,6 +242,9 @@ Parsed<RangeCompare> ParseRangeCompare(TransactionLine line) {
   if (!relation) return tl::make_unexpected(relation.error());
   const auto keys = ParseKeySelection(line.subspan(1, line.size() - 3));
   if (!keys) return tl::make_unexpected(keys.error());
+  if (auto valid = ValidateDataWords(line.last(1)); !valid) {
+    return tl::make_unexpected(valid.error());
+  }
   if (form->parse == nullptr) return RangeCompare::Value(*keys, *relation, line.back().text);
   return form->parse(line.back().text).map([&](std::uint64_t number) {
     return RangeCompare{*keys, form->target, *relation, number};

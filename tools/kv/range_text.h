@@ -6,6 +6,7 @@
 #include <string>
 #include <string_view>
 
+#include "client/common/validation.h"
 #include "src/format/transaction.h"
 
 namespace quorate::tools {
@@ -17,6 +18,10 @@ struct TransactionWord {
   bool is_option() const { return !quoted && text.starts_with("--"); }
 };
 using TransactionLine = std::span<const TransactionWord>;  // not empty
+
+// Rejects an unquoted option name among words that stand for keys or values. It usually means that
+// a shell variable was unset. Other words that start with "--" are data.
+Validation<> ValidateDataWords(std::span<const TransactionWord> words);
 
 // The error lists all comparisons if the line has the form of none.
 Parsed<RangeCompare> ParseRangeCompare(TransactionLine line);

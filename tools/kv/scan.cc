@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "client/common/shell_word.h"
 #include "src/format/arguments.h"
 #include "src/format/line.h"
 #include "tools/common/command.h"
@@ -80,7 +81,8 @@ ExitCode Scan(const Settings& settings, const ScanArguments& arguments) {
     if (!page) {
       std::cout.flush();
       if (!last.empty() && !settings.json) {
-        PrintError("the scan failed and the output is incomplete. Use --from " + Escape(last) +
+        PrintError("the scan failed and the output is incomplete. Use " +
+                   ShellKeyOption("--from", last) +
                    (options.level.as_of ? " to resume" : " to resume at a later index"));
       }
       return Report(settings, Json(), page.error());

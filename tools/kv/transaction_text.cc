@@ -17,6 +17,8 @@ namespace {
 
 using Words = std::vector<std::string>;
 
+constexpr std::size_t kMaxLineWords = 64;  // more than a get with all of its options
+
 Error InvalidTransaction(const std::string& what) {
   Error error;
   error.code = ErrorCode::kInvalid;
@@ -64,13 +66,15 @@ bool HasCurlyQuote(std::string_view line) {
                      [&](std::string_view quote) { return line.starts_with(quote); });
 }
 
-// nullopt: a quote is not closed, something follows one at once, or it is a curly one.
+// nullopt: a quote is not closed, something follows one at once, or it is a curly one. Stops
+// after the first word beyond kMaxLineWords.
 std::optional<std::vector<TransactionWord>> Split(std::string_view line) {
   constexpr std::string_view kBlanks = " \t\r";
   std::vector<TransactionWord> words;
   for (;;) {
     const std::size_t start = line.find_first_not_of(kBlanks);
     if (start == std::string_view::npos || line[start] == '#') return words;
+    if (words.size() > kMaxLineWords) return words;
     line.remove_prefix(start);
     std::size_t end = 0;
     if (HasCurlyQuote(line)) return std::nullopt;
@@ -176,15 +180,18 @@ class TransactionBuilder {
     if (current.section == Section::kNone) {
       return Wrong(line, "expected 'if', 'then' or 'else', not '" + Escape(words[0]) + "'");
     }
-    if (current.section == Section::kIf) {
-      return IsPlainComparison(words)
-                 ? Append(ParseCompare(line, words), current.parts.when)
-                 : Append(AtLine(line, ParseRangeCompare(quoted)), current.parts.when);
+    if (++part_count_ > input_limits::kMaxRangeTransactionParts) return TooManyParts(line);
+    const bool compares = current.section == Section::kIf;
+    if (compares && !IsPlainComparison(words)) {
+      return Append(AtLine(line, ParseRangeCompare(quoted)), current.parts.when);
     }
+    if (!compares && HasOperationOptions(quoted)) {
+      return Append(AtLine(line, ParseOperationWithOptions(quoted)), current.branch());
+    }
+    if (auto valid = ValidateDataWords(quoted); !valid) return Wrong(line, valid.error());
+    if (compares) return Append(ParseCompare(line, words), current.parts.when);
     if (words == Words{"txn"}) return Open(line);
-    return HasOperationOptions(quoted)
-               ? Append(AtLine(line, ParseOperationWithOptions(quoted)), current.branch())
-               : Append(ParseChange(line, words), current.branch());
+    return Append(ParseChange(line, words), current.branch());
   }
 
   Result<AnyTransaction> Finish(bool range) {
@@ -221,6 +228,17 @@ class TransactionBuilder {
     return {};
   }
 
+  tl::unexpected<Error> TooManyParts(std::size_t line) const {
+    constexpr std::size_t kMost = input_limits::kMaxRangeTransactionParts;
+    auto wrong = Wrong(line, "too many comparisons and operations: the limit is " +
+                                 std::to_string(input_limits::kMaxTransactionParts) + ", or " +
+                                 std::to_string(kMost) + " in a range transaction (--range)");
+    wrong.value().code = ErrorCode::kTooLarge;
+    wrong.value().have = part_count_;
+    wrong.value().want = kMost;
+    return wrong;
+  }
+
   Result<void> Open(std::size_t line) {
     if (open_.size() == input_limits::kMaxTransactionDepth) {
       return Wrong(line, "transactions nest at most " + std::to_string(open_.size()) + " deep");
@@ -239,6 +257,7 @@ class TransactionBuilder {
   }
 
   std::vector<Nesting> open_ = std::vector<Nesting>(1);
+  std::size_t part_count_ = 0;  // including the nested ones
 };
 
 }  // namespace
@@ -254,6 +273,10 @@ Result<AnyTransaction> ParseTransaction(std::string_view text, bool range) {
                    "invalid quoting: use straight quotes (\" or '), close them, and put a space "
                    "after the closing quote");
     if (words->empty()) continue;
+    if (words->size() > kMaxLineWords) {
+      return Wrong(line, "the line has more than " + std::to_string(kMaxLineWords) +
+                             " words: quote a value that contains spaces");
+    }
     if (auto added = builder.Add(line, *words); !added) return tl::make_unexpected(added.error());
   }
   return builder.Finish(range);

@@ -196,6 +196,7 @@ Command AddTransaction(Syntax app) {
       "    end\n"
       "get also filters by --min-index, --max-index, --min-create-revision, "
       "--max-create-revision.\n"
+      "Quote a key or value that is the name of an option, as in: put args \"--limit\".\n"
       "Every key without history has version 1, so compare its index to detect a change.\n"
       "A range transaction is limited to 4096 parts and 1.5 MiB. Its branches may not put a key\n"
       "twice, or both put and delete it. To require a lock, compare: index LOCK = FENCING_TOKEN.\n"

@@ -8,6 +8,7 @@
 #include <string_view>
 #include <thread>
 
+#include "base/json_text.h"
 #include "client/common/parse.h"
 #include "client/common/quantity.h"
 #include "src/format/arguments.h"
@@ -161,7 +162,7 @@ class Watcher {
       Print(settings_, change);
       return std::nullopt;
     }
-    const std::string line = ToJson(change).dump(-1, ' ', false, Json::error_handler_t::replace);
+    const std::string line = JsonText(ToJson(change));
     const std::optional<int> status = RunChangeCommand(arguments_.command, line + '\n', interrupt_);
     if (!status) {
       PrintError("cannot start a process for --exec: check the limits on processes and memory");

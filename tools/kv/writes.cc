@@ -91,7 +91,7 @@ ExitCode Put(const Settings& settings, Interrupt& interrupt, const WriteArgument
 ExitCode Delete(const Settings& settings, Interrupt& interrupt, const WriteArguments& arguments) {
   if (arguments.range.asked()) {
     return DeleteRange(settings, interrupt, arguments.key, arguments.range,
-                       arguments.idempotency_key);
+                       arguments.options(settings));
   }
   ExplainInterruptedWrite(interrupt);
   Client client(settings.client_options());
@@ -107,6 +107,10 @@ ExitCode Delete(const Settings& settings, Interrupt& interrupt, const WriteArgum
 
 ExitCode CompareAndSet(const Settings& settings, Interrupt& interrupt,
                        const WriteArguments& arguments) {
+  if (!arguments.expect_index && !arguments.expect_value && !arguments.expect_absent) {
+    PrintError("--expect-absent=false is not a condition: use --expect-index or --expect-value");
+    return kExitUsage;
+  }
   const tl::expected<std::string, ExitCode> value = ValueOf(arguments);
   if (!value) return value.error();
   ExplainInterruptedWrite(interrupt);
@@ -294,12 +298,17 @@ Command AddDelete(Syntax app) {
       "A range is deleted in batches. Each batch is atomic, but readers may see a partly deleted "
       "range.\n"
       "If a batch fails, the error message includes a command that resumes the deletion.\n"
+      "A range prints the number of deleted keys, or with --return-previous their KEY<tab>VALUE\n"
+      "lines (--json: previous_items). If stdout fails or a batch's outcome is unknown, that batch\n"
+      "is printed on stderr. With both --return-previous and --idempotency-key, the range is one\n"
+      "batch, and no key is deleted if the values exceed 1,920 KiB.\n"
       "To delete every key, use --prefix '' --yes.\n"
       "Exit codes: 0 deleted, 3 no key found.\n"
       "Examples:\n"
       "  quorate del colour\n"
       "  quorate del --prefix session/\n"
       "  quorate del session/ --prefix\n"
+      "  quorate del --prefix jobs/ --return-previous\n"
       "  quorate del --from bash --to bc");
   return Make(del, arguments, Delete);
 }

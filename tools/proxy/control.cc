@@ -7,6 +7,7 @@
 #include <sstream>
 #include <utility>
 
+#include "base/json_text.h"
 #include "client/common/address.h"
 #include "client/common/fnv.h"
 #include "tools/proxy/socket_faults.h"
@@ -310,7 +311,7 @@ std::string Control::Execute(const std::string& line) {
   }
   if (!reader.ok()) answer = {{"error", reader.error()}};
   answer["ok"] = reader.ok();
-  return answer.dump(-1, ' ', false, Json::error_handler_t::replace);
+  return JsonText(answer);
 }
 
 }  // namespace quorate::proxy

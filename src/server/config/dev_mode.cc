@@ -4,6 +4,7 @@
 
 #include <boost/asio/ip/address.hpp>
 
+#include "client/common/shell_word.h"
 #include "src/flags/environment.h"
 
 namespace quorate::server {
@@ -50,8 +51,9 @@ std::string DevModeBanner(const ServerOptions& options) {
   // These variables may point the CLI at a real cluster.
   const bool redirected =
       !ReadVariable("QUORATE_ENDPOINTS").empty() || !ReadVariable("QUORATE_CONFIG").empty();
-  const std::string cli =
-      endpoint == kDevClientAddress && !redirected ? "quorate" : "quorate --endpoints " + endpoint;
+  const std::string cli = endpoint == kDevClientAddress && !redirected
+                              ? "quorate"
+                              : "quorate --endpoints " + ShellWord(endpoint);
   std::string banner = fmt::format(
       "Quorate is ready in dev mode. The data is not kept: {0} is deleted on exit (Ctrl-C).\n"
       "Try: {1} put greeting hello && {1} get greeting, or open {2}://{3}/\n",
@@ -59,7 +61,7 @@ std::string DevModeBanner(const ServerOptions& options) {
       options.http_address.ToString());
   if (options.etcd.enabled()) {
     banner += fmt::format("With etcd's client: etcdctl --endpoints {} put greeting hello\n",
-                          options.etcd.url());
+                          ShellWord(options.etcd.url()));
   }
   return banner;
 }

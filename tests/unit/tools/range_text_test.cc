@@ -20,6 +20,9 @@ using namespace std::string_literals;
 static_assert(input_limits::kMaxKeyBytes == wire::kMaxKeyBytes);
 static_assert(input_limits::kMaxPutBytes == wire::kMaxValueBytes);
 static_assert(input_limits::kMaxTransactionDepth == wire::kMaxRangeTransactionDepth);
+static_assert(input_limits::kMaxTransactionParts == wire::kMaxTransactionParts);
+static_assert(input_limits::kMaxRangeTransactionParts == wire::kMaxRangeTransactionParts);
+static_assert(input_limits::kMaxSecretBytes == wire::kMaxSecretBytes);
 static_assert(input_limits::kMinLeaseTtl == microseconds(wire::kMinLeaseTtlUs));
 static_assert(input_limits::kMaxLeaseTtl == microseconds(wire::kMaxLeaseTtlUs));
 static_assert(input_limits::kMinRetention == microseconds(wire::kMinHistoryRetentionUs));
@@ -28,10 +31,11 @@ static_assert(input_limits::kMaxRetention == microseconds(wire::kMaxHistoryReten
 static_assert(input_limits::kMinHistoryBytes == wire::kMinHistoryBytes);
 static_assert(input_limits::kDefaultHistoryBytes == wire::kDefaultHistoryBytes);
 
-TEST(RangeText, InputOfEarlierReleasesStaysAPlainTransaction) {
+TEST(RangeText, QuotedOptionNamesAndOtherDashedWordsAreData) {
   const auto parsed = ParseTransaction(
-      "if\n exists --prefix\n value --from = --to\n"
-      "then\n del --prefix\n get --count\n put --a --keep-value\n put --b --c 5s\n put txn end\n");
+      "if\n exists --fast\n value '--from' = '--to'\n"
+      "then\n del '--prefix'\n get --counts\n put --a '--keep-value'\n put --b --c 5s\n put txn "
+      "end\n");
   ASSERT_TRUE(parsed) << parsed.error().detail;
   const auto& plain = std::get<Transaction>(*parsed);
   EXPECT_EQ(plain.when.at(1).key, "--from");
