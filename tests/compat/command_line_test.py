@@ -286,6 +286,15 @@ class ThreeNodes(Programs):
         self.quorate("del --from zz/", USAGE)
         self.quorate("del --from zz/ --yes", prints="1")
 
+    def test_previous_values_of_a_range(self):
+        """Added in release 0.21.0."""
+        self.quorate("put gone/1 v")
+        self.quorate("del --prefix gone/ --return-previous", prints="gone/1\tv")
+        self.quorate("put gone/2 w")
+        self.quorate(
+            "--json del --prefix gone/ --return-previous", fields=f"previous_items key value deleted resume {PROOF}"
+        )
+
     def test_empty_values_that_have_a_meaning(self):
         self.quorate("put empty-bound/1 v --json=", fields="key")
         self.quorate("scan empty-bound/ --to= --count=", prints="1")
