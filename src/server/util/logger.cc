@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "base/json_text.h"
+#include "src/format/escape.h"
 #include "src/server/util/log_output.h"
 
 namespace quorate::server {
@@ -55,7 +56,13 @@ std::string TextValue(const Field& field) {
   const bool plain = !text->empty() && std::all_of(text->begin(), text->end(), [](unsigned char c) {
     return c > ' ' && c < 0x7f && c != '"' && c != '=' && c != '\\';
   });
-  return plain ? std::string(*text) : Quoted(*text);
+  if (plain) return std::string(*text);
+  std::string quoted = "\"";
+  for (const char c : Escape(*text)) {
+    if (c == '"') quoted += '\\';
+    quoted += c;
+  }
+  return quoted + '"';
 }
 
 }  // namespace
@@ -144,8 +151,8 @@ void Logger::Log(spdlog::level::level_enum level, std::string_view message,
     line += "}";
   } else {
     line = fmt::format("{} {:<7} node={} term={} {}", time,
-                       std::string_view(name.data(), name.size()), node_, term, message);
-    for (const Field& field : fields) line += fmt::format(" {}={}", field.key, TextValue(field));
+                       std::string_view(name.data(), name.size()), node_, term, Escape(message));
+    for (const Field& field : fields) line += fmt::format(" {}={}", Escape(field.key), TextValue(field));
   }
   const spdlog::string_view_t text(line.data(), line.size());
   if (recent_ != nullptr) recent_->log(spdlog::details::log_msg("", level, text));

@@ -471,6 +471,17 @@ TEST(Logger, ATextValueCannotPassForALineOfItsOwn) {
   EXPECT_NE(line.find("node=3 term=7"), std::string::npos);
 }
 
+TEST(Logger, TextEscapesWhatATerminalWouldActOn) {
+  const std::string text = "\xc3\xa9\"\\\x1b\x7f\xc2\x9b\xe2\x80\x8f\xe9\n";
+  std::ostringstream out;
+  const Logger log(LogFormat::kText, spdlog::level::info, 3,
+                   std::make_shared<spdlog::sinks::ostream_sink_mt>(out));
+  log.Warn(text, {{"key", text}});
+  const std::string escaped = R"(\\\x1b\x7f\xc2\x9b\xe2\x80\x8f\xe9\n)";
+  EXPECT_EQ(out.str().substr(out.str().find("term=0 ")),
+            "term=0 \xc3\xa9\"" + escaped + " key=\"\xc3\xa9\\\"" + escaped + "\"\n");
+}
+
 TEST(LogLimit, LeavesOutAndCounts) {
   LogLimit limit(2);
   std::uint64_t left_out = 0;
