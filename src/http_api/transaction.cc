@@ -53,9 +53,9 @@ Parsed<Compare> ParseCompare(const Input& object) {
     });
   }
   if (object.contains("index")) {
-    return NumberIn(object, "index").map([&](std::int64_t index) {
-      return Compare::Revision(*key, *relation, static_cast<std::uint64_t>(index));
-    });
+    FieldReader fields(object);
+    const std::uint64_t index = fields.Natural("index");
+    return fields.Finish(Compare::Revision(*std::move(key), *relation, index));
   }
   return BytesIn(object, "value").map([&](const std::string& value) {
     return Compare::Value(*key, *relation, value);

@@ -212,6 +212,9 @@ void Watch(const Exchange& exchange) {
   if (parameters.keys.size() > 1 || (!parameters.keys.empty() && is_range)) {
     return reject("a watch takes exactly one key, prefix or range");
   }
+  if (!parameters.keys.empty() && parameters.keys.front().empty()) {
+    return reject("the key is empty: name a key, or omit the parameter to watch all keys");
+  }
   const std::string_view last_event_id = exchange.request.Header("Last-Event-ID");
   std::optional<Token> from;
   if (parameters.from || !last_event_id.empty()) {
@@ -222,7 +225,7 @@ void Watch(const Exchange& exchange) {
   }
   Range range = MakeKeyRange(parameters.prefix.value_or(""), parameters.from_key.value_or(""),
                              parameters.to.value_or(""));
-  if (!parameters.keys.empty()) range = {parameters.keys.front(), parameters.keys.front() + '\0'};
+  if (!parameters.keys.empty()) range = Range::Key(parameters.keys.front());
   std::make_shared<EventStream>(exchange, std::move(range), from)->Begin();
 }
 

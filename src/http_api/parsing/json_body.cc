@@ -93,9 +93,18 @@ std::size_t CountFields(const Input& object, std::initializer_list<const char*> 
 
 Parsed<std::string> BytesIn(const Input& object, const std::string& name) {
   const auto text = object.find(name);
-  if (text != object.end() && text->is_string()) return text->get<std::string>();
   const auto encoded = object.find(name + "_base64");
-  if (encoded != object.end() && encoded->is_string()) {
+  const bool has_encoded = encoded != object.end() && encoded->is_string();
+  if (text != object.end() && text->is_string()) {
+    std::string bytes = text->get<std::string>();
+    // Some JSON libraries write an unused field as an empty string.
+    const std::string other = has_encoded ? encoded->get<std::string>() : "";
+    if (!other.empty() && DecodeBase64(other) != bytes) {
+      return ParseFailure("has different bytes in " + name + " and " + name + "_base64");
+    }
+    return bytes;
+  }
+  if (has_encoded) {
     if (auto bytes = DecodeBase64(encoded->get<std::string>())) return *std::move(bytes);
   }
   return ParseFailure("needs a string in " + name + " or base64 in " + name + "_base64");

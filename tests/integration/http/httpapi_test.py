@@ -133,6 +133,33 @@ class Requests(ClusterTest):
         self.assertIn(b"twice", body)
         self.assertEqual(len(self.lines("%6Bey=a&%6Bey=b")), 2)
 
+    def test_every_route_takes_the_keys_of_the_other_ports(self):
+        for key, status in (("", 400), ("k" * 4096, 200), ("%ff" * 4096, 200), ("k" * 4097, 413)):
+            with self.subTest(key=key[:3], length=len(key)):
+                stream = http.client.HTTPConnection(self.cluster[1].host, self.cluster[1].http_port, timeout=15)
+                self.addCleanup(stream.close)
+                stream.request("GET", f"/v1/watch?key={key}")
+                events = stream.getresponse()
+                self.assertEqual(events.status, status)
+                self.assertEqual(self.ask("GET", f"/v1/keys?key={key}")[0], status)
+                if status != 200:
+                    continue
+                self.put("k" * 4095 + "l", b"neighbour")
+                self.put(key, b"watched")
+                self.assertIn(b'"watched"', next(line for line in events if b'"value"' in line))
+                self.assertEqual([line["value"] for line in self.lines(f"prefix={key}")], ["watched"])
+                self.assertEqual(json.loads(self.ask("DELETE", f"/v1/keys?prefix={key}&yes")[2])["deleted"], 1)
+
+    def test_a_transaction_ignores_no_field_that_changes_its_meaning(self):
+        for comparison, status in (
+            ({"key": "a", "is": ">", "index": -1}, 400),
+            ({"key": "a", "key_base64": "Yg==", "exists": True}, 400),
+            ({"key": "a", "key_base64": "YQ==", "exists": True}, 200),
+            ({"key": "a", "key_base64": "", "index": 0}, 200),
+        ):
+            body = json.dumps({"if": [comparison]}).encode()
+            self.assertEqual(self.ask("POST", "/v1/txn", JSON, body=body)[0], status, comparison)
+
     def test_dot_segments_are_part_of_a_key(self):
         self.put("dots%2F..%2Fb")
         self.assertEqual([line["key"] for line in self.lines("prefix=dots/")], ["dots/../b"])
