@@ -19,7 +19,7 @@ HttpReply TooManyScrapesReply() {
 }
 
 HttpReply CopyOfPage(const HttpReply& page) {
-  return {.content_type = page.content_type, .body = page.body};
+  return {.status = page.status, .content_type = page.content_type, .body = page.body};
 }
 
 }  // namespace
@@ -29,9 +29,10 @@ Scrapes::Scrapes(const Node& node, const http_api::Lanes& lanes)
       lanes_(lanes),
       page_(node.loop, kPauseBetweenPages,
             [&node](HttpReplyCallback done) {
-              node.read_metrics([done = std::move(done)](std::string text) {
+              node.read_metrics([done = std::move(done)](Parsed<std::string> text) {
+                if (!text) return done({.status = 500, .body = text.error() + "\n"});
                 done({.content_type = "text/plain; version=0.0.4; charset=utf-8",
-                      .body = std::move(text)});
+                      .body = *std::move(text)});
               });
             }),
       replies_(std::make_shared<http_api::CallWindow>(

@@ -10,6 +10,7 @@
 
 #include "base/key_set.h"
 #include "client/common/etcd_limits.h"
+#include "client/common/parse.h"
 #include "quorate/level.h"
 #include "quorate/options.h"
 #include "src/etcd_api/rpc/reported_state.h"
@@ -57,8 +58,9 @@ struct Node {
   ResumeForecast resume_forecast{};  // set when the node begins to stop
   // Starts defragmenting this node's database, and returns at once.
   std::function<void()> defragment = [] {};
-  // Renders /metrics, and later passes the text to its argument on the thread of `loop`.
-  std::function<void(std::function<void(std::string)>)> read_metrics{};
+  // Renders /metrics, and later passes the text or an error to its argument on the thread of
+  // `loop`.
+  std::function<void(std::function<void(Parsed<std::string>)>)> read_metrics{};
   // The native keys under global prefixes, or null. It may lag, so it only predicts which reads are
   // local. The node checks each read itself.
   std::shared_ptr<const KeySet> global_keys{};

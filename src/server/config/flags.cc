@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/common/quantity.h"
+#include "client/common/utf8.h"
 #include "client/common/validation.h"
 #include "raft/membership.h"
 #include "src/server/config/memory_flags.h"
@@ -39,12 +40,19 @@ bool IsWildcard(const HostPort& address) {
   return address.host == "0.0.0.0" || address.host == "::";
 }
 
+// Clients and peers cannot parse a message with an address that is not UTF-8.
+Validation<> ValidatePublishedHost(const HostPort& address) {
+  if (FindInvalidUtf8(address.host) == std::string_view::npos) return {};
+  return tl::make_unexpected("the host " + Quoted(address.host) + " is not UTF-8");
+}
+
 Validation<> ValidateInitialMembers(const Members& members) {
   if (members.size() > raft::kMaxMembers) {
     return tl::make_unexpected(
         fmt::format("{} members; the limit is {}", members.size(), raft::kMaxMembers));
   }
   for (auto i = members.begin(); i != members.end(); ++i) {
+    if (auto valid = ValidatePublishedHost(i->second); !valid) return valid;
     for (auto j = std::next(i); j != members.end(); ++j) {
       if (i->second == j->second) {
         return tl::make_unexpected(fmt::format("members {} and {} have the same address {}",
@@ -89,6 +97,9 @@ void CompleteAddresses(const Flags& flags, FlagErrors& errors, ServerOptions& op
   ValidateRoutes(options, errors);
   HostPort& advertised = options.advertised_client_address;
   if (advertised.port == 0) advertised = options.client_address;
+  if (const auto valid = ValidatePublishedHost(advertised); !valid) {
+    errors.Add("advertise-client-addr", valid.error());
+  }
   if (IsWildcard(advertised)) {
     errors.Add("client-addr", "'" + options.client_address.ToString() +
                                   "' is a wildcard address, which clients cannot connect to. Add "
@@ -152,6 +163,9 @@ void CompleteEtcd(const Flags& flags, FlagErrors& errors, ServerOptions& options
     etcd.advertised = *ParseEtcdUrl(flags.advertise_etcd_addr);
   } else if (IsWildcard(etcd.address)) {
     etcd.advertised.address.host = options.advertised_client_address.host;
+  }
+  if (const auto valid = ValidatePublishedHost(etcd.advertised.address); !valid) {
+    errors.Add("advertise-etcd-addr", valid.error());
   }
   if (IsWildcard(etcd.advertised.address)) {
     errors.Add("advertise-etcd-addr",

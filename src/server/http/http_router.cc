@@ -18,6 +18,7 @@
 #include "src/server/startup/recovery.h"
 #include "src/server/status/monitor.h"
 #include "src/server/util/clock.h"
+#include "src/server/util/try_report.h"
 #include "storage/state/access/access_control.h"
 
 namespace quorate::server {
@@ -109,6 +110,12 @@ bool ShowsKeysOrLogs(std::string_view path) {
          (path != "/status" && Monitor::IsDocument(path));
 }
 
+// `reply` calls `done`, or passes it on, as its last step.
+void ReplyOrFail(const HttpReplyCallback& done, const std::function<void()>& reply) {
+  const auto built = TryReport(reply);
+  if (!built) done({.status = 500, .body = built.error() + "\n"});
+}
+
 HttpReply OnlyGetAndHeadReply() {
   return {.status = 405,
           .body = "this path accepts only GET and HEAD requests without a body\n",
@@ -167,8 +174,10 @@ http_api::RenderDocument HttpRouter::PageRenderer(const HttpRequest& request) {
     if (auto file = PageFileReply(path)) return done(*std::move(file));
     boost::asio::post(loop_io_, [this, path, user, allowed, done = std::move(done)] {
       const std::size_t seconds = OverviewSeconds(path);
-      if (seconds != 0 && node_) return FeedFor(user, allowed).Serve(seconds, done);
-      done(ServePage(path, user));
+      ReplyOrFail(done, [&] {
+        if (seconds != 0 && node_) return FeedFor(user, allowed).Serve(seconds, done);
+        done(ServePage(path, user));
+      });
     });
   };
 }
@@ -188,7 +197,9 @@ http_api::RenderDocument HttpRouter::MetricsRenderer(const HttpRequest& request)
 void HttpRouter::RenderMetrics(HttpReplyCallback done) {
   boost::asio::post(loop_io_, [this, load = load_, done = std::move(done)] {
     if (!node_) return done(NotServingYet());
-    done({200, "text/plain; version=0.0.4; charset=utf-8", node_->monitor.MetricsPage(load)});
+    ReplyOrFail(done, [&] {
+      done({200, "text/plain; version=0.0.4; charset=utf-8", node_->monitor.MetricsPage(load)});
+    });
   });
 }
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/proto/wire.pb.h"
+#include "src/format/valid_utf8.h"
 
 namespace quorate::server {
 namespace {
@@ -33,7 +34,8 @@ wire::Error MakeError(wire::Code code, std::string message, const ErrorDetails& 
   const auto [have, want] = std::visit(ToNumbers(), details);
   wire::Error error;
   error.set_code(code);
-  error.set_message(std::move(message));
+  const bool is_text = FindInvalidUtf8(message) == std::string_view::npos;
+  error.set_message(is_text ? std::move(message) : ToValidUtf8(message));
   error.set_have(have);
   error.set_want(want);
   return error;
@@ -53,6 +55,16 @@ wire::Error ShuttingDown() {
 wire::Error MalformedFrame() {
   return MakeError(wire::PROTOCOL,
                    "malformed frame: the data does not follow the Quorate protocol");
+}
+
+wire::Error MalformedCommand() {
+  return MakeError(wire::INVALID, "the request body is not a valid command");
+}
+
+wire::Error UnknownCommandField() {
+  return MakeError(wire::UNSUPPORTED,
+                   "the command has a field that is unknown to this version: omit it, or upgrade "
+                   "every node first");
 }
 
 wire::Error OutOfMemory(const memory::Account& account) {

@@ -59,6 +59,8 @@ void BlameCorruption(wire::Error& error);
 
 // Errors that several places return.
 wire::Error ShuttingDown();
+wire::Error MalformedCommand();
+wire::Error UnknownCommandField();
 wire::Error MalformedFrame();  // also for a header that does not parse
 wire::Error OutOfMemory(const memory::Account& account);
 wire::Error ApplyStopped(raft::Index applied);

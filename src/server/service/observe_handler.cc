@@ -8,6 +8,7 @@
 #include "src/server/rpc/responder.h"
 #include "src/server/service/salvage_handler.h"
 #include "src/server/service/session_handler.h"
+#include "src/server/util/try_report.h"
 
 namespace quorate::server {
 
@@ -20,7 +21,11 @@ void ObserveHandler::Handle(const wire::Frame& frame, Request request) {
   if (auto salvage = ParseSalvageQuery(frame.body)) {
     return deps_.salvage.Handle(*std::move(salvage), std::move(request));
   }
-  if (const auto document = deps_.document(frame.body)) {
+  std::optional<std::string> document;
+  if (const auto built = TryReport([&] { document = deps_.document(frame.body); }); !built) {
+    return deps_.responder.Reject(request, MakeError(wire::INTERNAL, built.error()));
+  }
+  if (document) {
     if (!deps_.replies.AskForRoom(request, document->size())) {
       return deps_.responder.RejectForMemory(request);
     }

@@ -6,9 +6,11 @@
 
 #include "src/node/replica.h"
 #include "src/server/auth/authorizer.h"
+#include "src/server/protocol/errors.h"
 #include "src/server/reads/read_executor.h"
 #include "src/server/rpc/responder.h"
 #include "src/server/util/clock.h"
+#include "src/server/util/try_report.h"
 
 namespace quorate::server {
 namespace {
@@ -27,16 +29,7 @@ class SessionLookup final : public Lookup {
   bool ReadMemory(const storage::StateMachine& /*state*/) override { return false; }
 
   void ReadDisk(const std::shared_ptr<const storage::StateMachine>& state) override {
-    const std::unique_ptr<storage::StateView> view = state->View();
-    at = view->at();
-    auto page = query_.by_key() ? ReadKeyOwners(*view, query_.first, query_.last, work)
-                                : ReadSessions(*view, state->SessionIds(query_.first_id), work);
-    if (page) {
-      page_ = *std::move(page);
-      work.lookups += page_.rows.size();
-    } else {
-      status = storage::Forward(page);
-    }
+    read_ = TryReport([&] { ReadPage(*state); });
   }
   std::size_t ResultBytes() const override {
     std::size_t bytes = page_.rows.size() * kMessageBytesPerRecord;
@@ -54,18 +47,37 @@ class SessionLookup final : public Lookup {
     const std::string& user = request.client->user;
     const bool sees_all = access == nullptr || access->IsAdmin(user);
     const raft::Time now = BootTime();
-    const std::string document = FormatSessionDocument(
-        query_, page_, [&](const SessionPage::Row& row) -> std::optional<SessionDirectory::Facts> {
-          if (!sees_all && row.user != user) return std::nullopt;
-          return deps_.directory.Find(row.id, deps_.replica.core().term(), now);
-        });
+    const auto facts_of =
+        [&](const SessionPage::Row& row) -> std::optional<SessionDirectory::Facts> {
+      if (!sees_all && row.user != user) return std::nullopt;
+      return deps_.directory.Find(row.id, deps_.replica.core().term(), now);
+    };
+    std::string document;
+    const auto format = [&] { document = FormatSessionDocument(query_, page_, facts_of); };
+    if (const auto built = read_ ? TryReport(format) : read_; !built) {
+      return reads.responder().Reject(request, MakeError(wire::INTERNAL, built.error()));
+    }
     reads.responder().Send(request, reads.responder().NewHeader(), document);
   }
 
  private:
+  void ReadPage(const storage::StateMachine& state) {
+    const std::unique_ptr<storage::StateView> view = state.View();
+    at = view->at();
+    auto page = query_.by_key() ? ReadKeyOwners(*view, query_.first, query_.last, work)
+                                : ReadSessions(*view, state.SessionIds(query_.first_id), work);
+    if (page) {
+      page_ = *std::move(page);
+      work.lookups += page_.rows.size();
+    } else {
+      status = storage::Forward(page);
+    }
+  }
+
   const SessionHandler::Deps deps_;
   SessionQuery query_;
   SessionPage page_;
+  Validation<> read_;
 };
 
 }  // namespace

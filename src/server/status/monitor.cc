@@ -7,6 +7,7 @@
 
 #include "base/json_text.h"
 #include "src/format/replies.h"
+#include "src/format/valid_utf8.h"
 #include "src/http_api/health/forwarding_probe.h"
 #include "src/memory/heap_trimmer.h"
 #include "src/node/replica.h"
@@ -22,6 +23,7 @@
 #include "src/server/status/status.h"
 #include "src/server/util/clock.h"
 #include "src/server/util/logger.h"
+#include "src/server/util/try_report.h"
 #include "storage/state/global/notice_board.h"
 
 namespace quorate::server {
@@ -107,7 +109,7 @@ wire::NodeStatus Monitor::Status() const {
                   BootTime());
   if (deps_.securities.empty()) return status;
   if (const auto valid = deps_.securities.front()->ValidateForUsers(access.get()); !valid) {
-    status.set_not_ready_reason(valid.error());
+    status.set_not_ready_reason(ToValidUtf8(valid.error()));
     status.set_ready(false);
   }
   return status;
@@ -159,7 +161,8 @@ std::optional<std::string> Monitor::Document(std::string_view name,
   if (kind == "requests") return deps_.service.request_log().Describe(argument);
   if (name == "status") return ToJson(Status());
   if (name == "settings") return JsonText(nlohmann::json(deps_.settings)) + "\n";
-  if (name == "log") return JsonText(nlohmann::json(deps_.log.Recent())) + "\n";
+  if (name == "log")
+    return JsonText(nlohmann::json(deps_.log.Recent()), -1, /*only_ascii=*/true) + "\n";
   if (name == "global") return DescribeGlobalPrefixes(deps_.replica.state().notices());
   if (name == "history") return DescribeHistory(kDefaultSeconds, max_history_bytes);
   const auto number = ToNumber(argument);
@@ -198,9 +201,12 @@ void Monitor::Sweep(raft::Duration loop_delay, const LoopStalls& stalls) {
   deps_.metrics.state_lost = deps_.replica.core().state_lost();
   deps_.metrics.directory_error = deps_.replica.disk().directory_error();
   deps_.metrics.out_of_inodes = deps_.replica.disk().out_of_inodes();
-  history_.Record({deps_.metrics, Status(), deps_.transport.prober(),
-                   deps_.service.request_log().top_load(), BootTime(), loop_delay, stalls,
-                   !ForwardingFailure().empty(), deps_.transport.strangers()});
+  const auto recorded = TryReport([&] {
+    history_.Record({deps_.metrics, Status(), deps_.transport.prober(),
+                     deps_.service.request_log().top_load(), BootTime(), loop_delay, stalls,
+                     !ForwardingFailure().empty(), deps_.transport.strangers()});
+  });
+  if (!recorded) deps_.log.Warn("statistics were not recorded", {{"reason", recorded.error()}});
 }
 
 }  // namespace quorate::server

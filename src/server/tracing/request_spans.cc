@@ -2,8 +2,8 @@
 
 #include <algorithm>
 
-#include "client/common/utf8.h"
 #include "client/proto/wire.pb.h"
+#include "src/format/valid_utf8.h"
 
 namespace quorate::server {
 namespace {
@@ -89,16 +89,7 @@ std::uint64_t NewSpanId(std::mt19937_64& random) {
 }
 
 void SetText(std::string_view text, otlp::Attribute& attribute) {
-  std::string& out = *attribute.mutable_value()->mutable_text();
-  out.clear();
-  while (!text.empty()) {
-    const std::size_t valid_bytes = std::min(FindInvalidUtf8(text), text.size());
-    out += text.substr(0, valid_bytes);
-    text.remove_prefix(valid_bytes);
-    if (text.empty()) break;
-    out += "\xEF\xBF\xBD";
-    text.remove_prefix(1);
-  }
+  attribute.mutable_value()->set_text(ToValidUtf8(text));
 }
 
 SpanBuilder::SpanBuilder(const wire::TraceContext& trace, nanoseconds epoch,
