@@ -68,7 +68,7 @@ quorate_library(quorate_server
   protocol/errors.cc protocol/member_list.cc protocol/membership_errors.cc protocol/operations.cc protocol/read_consistency.cc
   protocol/reply_body.cc protocol/required_feature.cc protocol/scan_page_writer.cc protocol/session_memory.cc
   protocol/stages.cc protocol/command_traits.cc protocol/command_validation.cc protocol/known_fields.cc
-  protocol/database_growth.cc protocol/leader_validation.cc protocol/write_errors.cc
+  protocol/database_growth.cc protocol/leader_validation.cc protocol/part_limits.cc protocol/write_errors.cc
   global/attached_keys.cc global/conflict_index.cc global/footprint.cc global/notice_gate.cc
   reads/kept_views.cc reads/past_reads.cc reads/read_executor.cc reads/read_scheduler.cc reads/record_lookup.cc
   reads/scan_page_reader.cc rpc/reply_memory.cc rpc/request_memory.cc rpc/request_tracker.cc rpc/responder.cc

@@ -481,11 +481,7 @@ Validation<wire::Error> ValidateKey(std::string_view key) {
 }
 
 Validation<wire::Error> ValidateCommand(const Command& command, std::string_view encoded) {
-  if (!KnowsEveryField(encoded)) {
-    return tl::make_unexpected(MakeError(wire::UNSUPPORTED,
-                                         "the command has a field that is unknown to this version: "
-                                         "omit it, or upgrade every node first"));
-  }
+  if (!KnowsEveryField(encoded)) return tl::make_unexpected(UnknownCommandField());
   if (auto valid = ValidateOperation(command, encoded.size()); !valid) return valid;
   if (command.stamp_us() != 0) return Invalid("stamp_us is set by the leader, not by clients");
   if (!command.user().empty()) return Invalid("user is set by nodes, not by clients");

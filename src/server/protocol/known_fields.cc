@@ -29,6 +29,8 @@ constexpr wire::Declaration kDeclarations[] = {
 
 struct Field {
   bool known = false;
+  bool repeated = false;
+  bool packed = false;
   const std::vector<Field>* nested = nullptr;
 };
 
@@ -42,14 +44,15 @@ void AddField(const wire::Declaration& row, Schema& schema) {
   auto type = schema.find(scope + '.' + std::string(row.type));
   if (type == schema.end()) type = schema.find(row.type);
   const Message* const nested = type == schema.end() ? nullptr : &type->second;
-  const auto add = [&message = schema.at(scope), nested](std::uint64_t tag) {
+  const auto add = [&message = schema.at(scope), &row, nested](std::uint64_t tag, bool packed) {
     if (tag >= message.size()) message.resize(tag + 1);
-    message[tag] = {.known = true, .nested = nested};
+    message[tag] = {.known = true, .repeated = row.repeated, .packed = packed, .nested = nested};
   };
   const bool is_bytes = nested != nullptr || row.type == "bytes" || row.type == "string";
-  if (is_bytes || row.repeated) add(wire::BytesTag(row.number));  // numbers may be packed
+  if (is_bytes || row.repeated) add(wire::BytesTag(row.number), /*packed=*/!is_bytes);
   if (is_bytes) return;
-  add(row.type == "fixed64" ? wire::Fixed64Tag(row.number) : wire::VarintTag(row.number));
+  add(row.type == "fixed64" ? wire::Fixed64Tag(row.number) : wire::VarintTag(row.number),
+      /*packed=*/false);
 }
 
 Schema BuildSchema() {
@@ -63,23 +66,43 @@ Schema BuildSchema() {
   return schema;
 }
 
-bool HasOnly(const Message& known, std::string_view encoded) {
+// The last byte of each varint has no continuation bit.
+std::size_t CountPacked(std::string_view varints) {
+  return static_cast<std::size_t>(
+      std::ranges::count_if(varints, [](unsigned char byte) { return byte < 0x80; }));
+}
+
+void Count(const Message& known, std::string_view encoded, int depth, CommandFields& counted) {
+  constexpr int kMaxDepth = 100;  // as in Protobuf's parser
+  constexpr wire::WireType kGroup{3};
+  if (depth > kMaxDepth) {
+    counted.malformed = true;
+    return;
+  }
   wire::FieldCursor cursor(encoded);
   while (cursor.Next()) {
-    if (cursor.tag() >= known.size() || !known[cursor.tag()].known) return false;
-    const Message* const nested = known[cursor.tag()].nested;
-    if (nested != nullptr && !HasOnly(*nested, cursor.bytes())) return false;
+    ++counted.fields;
+    if (cursor.tag() >= known.size() || !known[cursor.tag()].known) {
+      counted.unknown = true;
+      continue;
+    }
+    const Field& field = known[cursor.tag()];
+    if (field.repeated) counted.list_items += field.packed ? CountPacked(cursor.bytes()) : 1;
+    if (field.nested != nullptr) Count(*field.nested, cursor.bytes(), depth + 1, counted);
   }
-  return cursor.intact();
+  if (cursor.intact()) return;
+  (wire::WireTypeOf(cursor.tag()) == kGroup ? counted.unknown : counted.malformed) = true;
 }
 
 }  // namespace
 }  // namespace known_fields
 
-bool KnowsEveryField(std::string_view encoded) {
+CommandFields CountCommandFields(std::string_view encoded) {
   static const known_fields::Schema kSchema = known_fields::BuildSchema();
   static const known_fields::Message& kCommand = kSchema.at("Command");
-  return known_fields::HasOnly(kCommand, encoded);
+  CommandFields counted;
+  known_fields::Count(kCommand, encoded, 0, counted);
+  return counted;
 }
 
 }  // namespace quorate::server

@@ -16,6 +16,7 @@
 #include "src/server/protocol/errors.h"
 #include "src/server/protocol/member_list.h"
 #include "src/server/protocol/membership_errors.h"
+#include "src/server/protocol/part_limits.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
 #include "src/server/util/clock.h"
@@ -28,6 +29,9 @@ using Kind = raft::MemberChange::Kind;
 // How long a change waits for the previous one. That is usually brief, such as the change with
 // which the leader records the members that it has contacted.
 constexpr raft::Duration kMaxWaitForPreviousChange{1'000'000};
+
+// Far more than it takes to replace every member of the largest cluster.
+constexpr std::size_t kMaxMemberChanges = 1'000;
 
 using Changes = std::vector<raft::MemberChange>;
 
@@ -109,6 +113,14 @@ bool AreInEffect(const Changes& changes, const raft::Configuration& configuratio
 }  // namespace
 
 void MembersHandler::Handle(const wire::Frame& frame, Request request) {
+  const std::size_t count =
+      CountHeaderItems(frame.header, wire::MembersRequest::kChangesFieldNumber, kMaxMemberChanges);
+  if (count > kMaxMemberChanges) {
+    return deps_.responder.Reject(
+        request, MakeError(wire::INVALID,
+                           fmt::format("the request has {} membership changes; the limit is {}",
+                                       count, kMaxMemberChanges)));
+  }
   wire::MembersRequest members;
   if (!ParseHeader(request, frame, members)) return;
   std::set<std::uint64_t> named;

@@ -11,6 +11,7 @@
 #include "client/proto/limits.h"
 #include "src/server/protocol/command_validation.h"
 #include "src/server/protocol/errors.h"
+#include "src/server/protocol/part_limits.h"
 #include "src/server/protocol/scan_page_writer.h"
 #include "src/server/reads/read_executor.h"
 #include "src/server/reads/record_lookup.h"
@@ -43,18 +44,19 @@ wire::Error TooManyBytes(std::size_t bytes) {
                    OverLimit{bytes, wire::kMaxMultiGetBytes});
 }
 
+wire::Error TooManyKeys(std::size_t count) {
+  return MakeError(
+      wire::TOO_LARGE,
+      fmt::format("the multi-get has {} keys, but the limit is {}", count, wire::kMaxMultiGetKeys),
+      OverLimit{count, wire::kMaxMultiGetKeys});
+}
+
 Validation<wire::Error> ValidateMultiGet(const wire::MultiGetRequest& multi_get) {
   const auto count = static_cast<std::size_t>(multi_get.keys_size());
   if (count == 0) {
     return tl::make_unexpected(MakeError(wire::INVALID, "a multi-get requires at least one key"));
   }
-  if (count > wire::kMaxMultiGetKeys) {
-    return tl::make_unexpected(
-        MakeError(wire::TOO_LARGE,
-                  fmt::format("the multi-get has {} keys, but the limit is {}", count,
-                              wire::kMaxMultiGetKeys),
-                  OverLimit{count, wire::kMaxMultiGetKeys}));
-  }
+  if (count > wire::kMaxMultiGetKeys) return tl::make_unexpected(TooManyKeys(count));
   std::size_t bytes = 0;
   for (const std::string& key : multi_get.keys()) {
     if (auto valid = ValidateKey(key); !valid) return valid;
@@ -173,6 +175,9 @@ class KeysLookup final : public RecordLookup {
 }  // namespace
 
 void MultiGetHandler::Handle(const wire::Frame& frame, Request request) {
+  const std::size_t count = CountHeaderItems(frame.header, wire::MultiGetRequest::kKeysFieldNumber,
+                                             wire::kMaxMultiGetKeys);
+  if (count > wire::kMaxMultiGetKeys) return deps_.responder.Reject(request, TooManyKeys(count));
   auto multi_get = std::make_shared<wire::MultiGetRequest>();
   if (!ParseHeader(request, frame, *multi_get)) return;
   if (multi_get->keys_size() > 0) request.key = KeyPrefix(multi_get->keys(0));

@@ -53,6 +53,13 @@ SECTIONS = {
         Limit("Value size", WIRE, "kMaxValueBytes", size, "`TOO_LARGE`, or `VALUE_TOO_LARGE` for an append"),
         Limit("Comparisons and operations in a transaction", WIRE, "kMaxTransactionParts", count, "`TOO_LARGE`"),
         Limit("Encoded size of a transaction", WIRE, "kMaxTransactionBytes", size, "`TOO_LARGE`"),
+        Limit(
+            "Fields in an encoded command, except one that changes users or roles",
+            "src/server/protocol/part_limits.cc",
+            "kMaxCommandFields",
+            count,
+            "`TOO_LARGE`",
+        ),
         Limit("Request ID", WIRE, "kMaxRequestIdBytes", size, "Truncated, or `INVALID` from the node"),
         Limit("Idempotency key", WIRE, "kMaxIdempotencyKeyBytes", size, "`TOO_LARGE`, or HTTP status 400"),
         Limit(
@@ -264,6 +271,13 @@ SECTIONS = {
         ),
     ],
     "Cluster and access control": [
+        Limit(
+            "Membership changes in one request",
+            "src/server/service/members_handler.cc",
+            "kMaxMemberChanges",
+            count,
+            "`INVALID`",
+        ),
         Limit(
             "Members of a cluster",
             "raft/membership.h",
