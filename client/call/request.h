@@ -2,6 +2,7 @@
 #pragma once
 
 #include <array>
+#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -63,6 +64,7 @@ struct ScanRequest {
   bool waits_for_place = true;       // instead of failing at the connection's limit on scans
   // A later page fails with kCursorExpired if its node is silent, and another could take over.
   bool leaves_silent_node = false;
+  std::chrono::nanoseconds patience{0};  // how long such a page waits first
 };
 
 struct WatchRequest {

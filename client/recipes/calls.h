@@ -29,10 +29,14 @@ struct Calls : AsyncLeaseCalls {
   using AsyncLeaseCalls::MakeKeepLease;
 };
 
-// The next page of a scan. If its caller `can_resume` with a new scan, it leaves a silent node.
-inline CallPtr MakeLaterPage(Cursor cursor, const ScanOptions& options, bool can_resume) {
+// The next page of a scan. If its caller `can_resume` with a new scan, it leaves a silent node,
+// but not before `patience` has passed.
+inline CallPtr MakeLaterPage(Cursor cursor, const ScanOptions& options, bool can_resume,
+                             std::chrono::nanoseconds patience = {}) {
   CallPtr call = Calls::MakeScanNext(cursor, options);
-  std::get<ScanRequest>(call->request).leaves_silent_node = can_resume && options.node == 0;
+  auto& request = std::get<ScanRequest>(call->request);
+  request.leaves_silent_node = can_resume && options.node == 0;
+  request.patience = patience;
   return call;
 }
 

@@ -369,6 +369,27 @@ TEST_F(TwoNodes, AScanThatHasLeftItsNodeClosesItsCursorThere) {
   EXPECT_TRUE(Eventually([&] { return noted_ == 78; }));
 }
 
+TEST_F(TwoNodes, ALongScanAllOutlastsAShorterSilence) {
+  second_.SetScript(Alive(Page(2, "b")));
+  const auto scan_with_second_page = [&](const Script& second_page) {
+    noted_ = 0;
+    first_.SetScript([this, second_page](FakeSession& session, const FakeRequest& request) {
+      if (request.type == wire::FrameType::kScan && request.scan().cursor() != 0) {
+        noted_ = 1;
+        second_page(session, request);
+      } else if (noted_ == 0) {
+        Alive(Delayed(2s, Page(1, "a", 77)))(session, request);
+      }
+    });
+    Client client(ClientOptions().RaceReads(false));
+    return client.ScanAll(Range::All(), {.level = kEventual}).value().certificate.node;
+  };
+  EXPECT_EQ(scan_with_second_page(Delayed(1s, Page(1, "b"))), 1U);
+  const testing::Stopwatch watch;
+  EXPECT_EQ(scan_with_second_page(Silence), 2U);
+  EXPECT_LT(watch.elapsed(), UpperLimit(4100ms));
+}
+
 // The node has applied `index`. It holds a watch that it cannot advance, and a read that needs
 // more.
 Script MirrorSource(std::uint64_t node, std::uint64_t index) {
