@@ -1,5 +1,6 @@
 #include "src/server/leader_transfer/handover.h"
 
+#include <algorithm>
 #include <chrono>
 #include <cstdint>
 #include <utility>
@@ -15,6 +16,8 @@ namespace {
 // A voter whose reply to a heartbeat is this late may be paused, which it cannot report. The time
 // allows one retransmission, and leaves most of a shutdown's second for another voter.
 constexpr std::chrono::milliseconds kMaxSuccessorSilence{300};
+// With this much time left, any voter that can take over is better than an election timeout.
+constexpr std::chrono::milliseconds kLastAttemptTime{300};
 
 }  // namespace
 
@@ -43,7 +46,8 @@ std::vector<raft::NodeId> Handover::Successors(raft::Time now) const {
   return RankSuccessors(std::move(candidates), Urgency::kLeaving);
 }
 
-bool Handover::Advance(raft::Time now) {
+bool Handover::Advance(raft::Time now, raft::Time deadline) {
+  if (now > deadline) return false;
   const raft::Raft& core = replica_.core();
   // A candidate that left would waste the votes that it has collected. The former leader's vote
   // breaks the tie if two voters were told to campaign.
@@ -58,9 +62,13 @@ bool Handover::Advance(raft::Time now) {
     return true;
   }
   // The core waits a whole election timeout for a target that has gone, and accepts no other.
-  const raft::NodeId best = successors.front();
-  const bool has_whole_log = core.progress().at(best).match == core.log().last();
-  if (!IsPresent(target, now) && IsPresent(best, now) && has_whole_log) replica_.GiveWay(best);
+  const auto is_ready = [&](raft::NodeId id) {
+    return IsPresent(id, now) && core.progress().at(id).match == core.log().last();
+  };
+  const auto ready = std::ranges::find_if(successors, is_ready);
+  if (is_ready(target) || ready == successors.end()) return true;
+  const bool replaces_absent = ready == successors.begin() && !IsPresent(target, now);
+  if (replaces_absent || deadline - now <= kLastAttemptTime) replica_.GiveWay(*ready);
   return true;
 }
 

@@ -26,8 +26,9 @@ class Handover {
   // The connected voters that have a database, with the best first. Empty unless this node leads.
   std::vector<raft::NodeId> Successors(raft::Time now) const;
   // Starts a transfer, or turns to the next voter if one has failed. Call it repeatedly. Returns
-  // true while this node leads and has a successor, or takes part in the election that follows.
-  bool Advance(raft::Time now);
+  // true while this node leads and has a successor, or takes part in the election that follows,
+  // but not after `deadline`.
+  bool Advance(raft::Time now, raft::Time deadline);
 
  private:
   // Whether the peer answers heartbeats and is not shutting down too.

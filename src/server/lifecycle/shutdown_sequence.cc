@@ -56,7 +56,7 @@ void ShutdownSequence::Poll() {
   }
   // A follower can become the leader while it drains, if the leader was stopped at the same time.
   const bool hands_over =
-      stage_ == Stage::kDraining && elapsed <= kShutdownTransferDeadline && handover_.Advance(now);
+      stage_ == Stage::kDraining && handover_.Advance(now, started_at_ + kShutdownTransferDeadline);
   if (stage_ == Stage::kDraining && !hands_over &&
       (deps_.service.Drained() || elapsed > kShutdownDrainDeadline)) {
     stage_ = Stage::kFlushing;

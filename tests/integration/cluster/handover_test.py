@@ -62,6 +62,23 @@ class Handover(unittest.TestCase):
         self.assertEqual(cluster.wait_another_leader(cluster[1]).id, 3)
         self.put("after", b"handover", 2, 3)
 
+    def test_a_full_voter_takes_over_if_the_only_fit_one_is_paused(self):
+        cluster = Cluster(5, (*SLOW_ELECTIONS, "--hand-over-when-slow", "off"))
+        full = cluster[3], cluster[4], cluster[5]
+        for node in full:
+            node.flags = [*node.flags, "--max-database-bytes", "1MiB"]
+        self.start(cluster)
+        for number in range(4):
+            self.put(f"large{number}", os.urandom(900_000))
+        for node in full:
+            node.wait_logged("it rejects writes that add data")
+        time.sleep(3)  # Their next sweep and ping tell the others.
+        cluster[2].pause()
+        self.addCleanup(cluster[2].resume)
+        self.put("unseen", b"by node 2", 1)
+        self.assertEqual(cluster[1].terminate(), 0)
+        cluster.wait_another_leader(cluster[1], timeout=ELECTION_TIMEOUT - 1)
+
 
 if __name__ == "__main__":
     unittest.main()
