@@ -44,14 +44,18 @@ void CorruptionRecord::Note(const Error& error) {
   UpdateMarker();
 }
 
-// The write is best effort. Without the marker, the next process must find the corruption again.
+// A full disk still accepts an empty file, which suffices: the text only names the table to verify
+// first. Without the marker, the next process could compact the log before it finds the corruption.
 void CorruptionRecord::UpdateMarker() {
   const MutexLock lock(marker_mutex_);
   if (marker_path_.empty()) return;
   rocksdb::Env& env = *rocksdb::Env::Default();
   const std::string finding = reason();
-  static_cast<void>(finding.empty() ? env.DeleteFile(marker_path_)
-                                    : rocksdb::WriteStringToFile(&env, finding, marker_path_));
+  if (finding.empty()) {
+    static_cast<void>(env.DeleteFile(marker_path_));
+  } else if (!rocksdb::WriteStringToFile(&env, finding, marker_path_).ok()) {
+    static_cast<void>(rocksdb::WriteStringToFile(&env, "", marker_path_));
+  }
 }
 
 bool CorruptionRecord::Recurs(rocksdb::DB& db, const std::function<bool()>& has_lost_value) {

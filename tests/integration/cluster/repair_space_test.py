@@ -68,6 +68,20 @@ class NoRoom(CorruptionTest):
         self.wait_repaired(victim)
         self.wait_doctor_says("node 1 had a corrupt database")
 
+    def test_corruption_that_is_found_on_a_completely_full_disk_survives_a_restart(self):
+        victim = self.start_on_small_disk(1, SMALL_SEGMENTS)
+        self.corrupt(victim)
+        victim.pause()
+        fill(victim, leave=0)
+        victim.resume()
+        self.quorate("get", "k0", "--read", "eventual")
+        wait_until(lambda: "found corruption" in victim.log_text(), 30, self.cluster.logs)
+        victim.kill()
+        self.assertTrue(any(victim.files.glob("db-*/corruption-found")))
+        (victim.data_dir / "filler").unlink()
+        victim.start()
+        self.wait_repaired(victim)  # No read has met the damage again.
+
     def test_a_member_frees_its_log_only_once_a_peer_is_known_to_be_intact(self):
         victim = self.start_on_small_disk(3, SMALL_SEGMENTS)
         self.corrupt(victim)
