@@ -95,6 +95,7 @@ struct PendingRequest {
   bool may_overtake = false;  // Replica::WriteKind::may_overtake
   std::uint64_t session = 0;  // that the write uses or keeps alive
   bool opens_session = false;
+  bool deduplicated = false;  // sending the write again returns its first result
   // These two are for auth/redaction.h. `range_first` is the start of a range delete. `readable_at`
   // is the AccessPolicy::index at which the user could read all keys that the write appends to, or
   // 0.

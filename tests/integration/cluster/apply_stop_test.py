@@ -88,6 +88,19 @@ class ApplyStop(ClusterTest):
         self.assertNotIn(reply.leader_hint, (0, leader.id))
         self.assertEqual(self.expect(OK, "get", DAMAGED), RECORDS[DAMAGED] + b"!")
 
+    def test_a_write_in_a_session_loses_its_connection_so_that_older_libraries_resend_it(self) -> None:
+        leader = self.start(3)
+        damage(leader)
+        with wire.Connection(leader.address, timeout=PATIENCE / 2) as client:
+            session = client.write(wire.open_session_command(PATIENCE * 1_000_000), 9000).mod_index
+            command = wire.in_session(wire.append_command(DAMAGED.encode(), b"!"), session, 1)
+            with self.assertRaises(wire.Lost) as lost:
+                client.write(command, LONG_DEADLINE * 1000)
+        self.assertNotIsInstance(lost.exception.__cause__, TimeoutError)
+        with wire.Connection(self.cluster.wait_another_leader(leader).address, timeout=PATIENCE / 2) as client:
+            self.assertTrue(client.write(command, 9000).ok)
+        self.assertEqual(self.expect(OK, "get", DAMAGED), RECORDS[DAMAGED] + b"!")
+
     def test_a_write_with_an_idempotency_key_gets_its_result_from_the_successor(self) -> None:
         damage(self.start(3))
         self.expect(OK, "--deadline", f"{LONG_DEADLINE}s", "append", DAMAGED, "!", "--idempotency-key", "once")
