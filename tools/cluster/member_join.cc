@@ -81,7 +81,8 @@ class JoinMonitor {
       const std::string recorded = std::exchange(member.address, corrections.at(member.id));
       PrintError("member " + std::to_string(member.id) + " is recorded at " + Escape(recorded) +
                  ", where " + name_ + " may not reach it. To correct that, run: " +
-                 MemberMoveCommand(member.id, member.address, CountVoters(current)));
+                 MemberMoveCommand(member.id, member.address, CountVoters(current)) +
+                 settings_.ConnectionWords());
     }
     PrintMessage(
         settings_,
@@ -101,8 +102,11 @@ class JoinMonitor {
     line_.Clear();
     PrintError(
         name_ + " at " + new_member_.address + " cannot join: " + failure +
-        ". Correct that while this command waits, or press Ctrl-C and run: quorate member remove " +
-        std::to_string(new_member_.id));
+        ". Correct that while this command waits, or press Ctrl-C and run: " + CancelCommand());
+  }
+
+  std::string CancelCommand() const {
+    return "quorate member remove " + std::to_string(new_member_.id) + settings_.ConnectionWords();
   }
 
   std::string DescribeState(const MemberInfo& member) {
@@ -151,8 +155,8 @@ class JoinMonitor {
         failure_.empty() ? "and has not been reached yet" : "and cannot join: " + failure_;
     PrintError("interrupted: " + name_ + " remains a learner " +
                (member.directory.empty() ? unreached : "and continues to catch up") +
-               ". To resume: " + new_member_.AddCommandLine() +
-               ". To cancel: quorate member remove " + std::to_string(new_member_.id));
+               ". To resume: " + new_member_.AddCommandLine() + settings_.ConnectionWords() +
+               ". To cancel: " + CancelCommand());
     return kExitInterrupted;
   }
 

@@ -5,6 +5,7 @@
 
 #include "client/common/address.h"
 #include "client/common/route.h"
+#include "client/common/shell_word.h"
 #include "tools/common/certificate_warning.h"
 #include "tools/common/cluster_id.h"
 #include "tools/common/credential_files.h"
@@ -31,6 +32,12 @@ std::string CheckPemFile(const std::string& path) {
 
 Parsed<std::string> NormalizeRoute(const std::string& text) {
   return ParseRoute(text).map(&AddressRoute::ToString);
+}
+
+std::string JoinedByCommas(const std::vector<std::string>& items) {
+  std::string text;
+  for (const std::string& item : items) text += (text.empty() ? "" : ",") + item;
+  return text;
 }
 
 }  // namespace
@@ -81,6 +88,24 @@ Options Settings::client_options() const {
 BulkClient Settings::bulk_client() const {
   return {client_options(),
           deadline_text.empty() ? TimeoutScope::kTimeWithoutProgress : TimeoutScope::kTotalTime};
+}
+
+std::string Settings::ConnectionWords() const {
+  const Settings defaults{};
+  std::string words;
+  const auto add = [&words](const std::string& flag, const std::string& value) {
+    if (!value.empty()) words += " " + ShellWord(flag + "=" + value);
+  };
+  if (endpoints != defaults.endpoints) add("--endpoints", JoinedByCommas(endpoints));
+  if (cluster_id != defaults.cluster_id) add("--cluster-id", cluster_id);
+  add("--route", JoinedByCommas(routes));
+  add("--tls-authority", tls.authority);
+  add("--tls-certificate", tls.certificate);
+  add("--tls-key", tls.key);
+  add("--tls-name", tls.name);
+  add("--user", user);
+  add("--secret-file", secret_file);
+  return words;
 }
 
 void AddGlobalOptions(Syntax app, Settings& settings) {

@@ -38,6 +38,9 @@ struct Settings {
   Options client_options() const;
   // For large transfers. Unless the user has set a deadline, they continue while they progress.
   BulkClient bulk_client() const;
+  // The options that make a suggested command reach the same cluster as the same user. Each starts
+  // with a space, and is quoted for a shell. Defaults are omitted.
+  std::string ConnectionWords() const;
 };
 
 void AddGlobalOptions(Syntax app, Settings& settings);

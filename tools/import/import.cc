@@ -111,14 +111,14 @@ std::string DecompressingCommand(const Compression& packed, const ImportArgument
 }
 
 // What is wrong with the file itself; nothing: go on. `format` is null unless the user gave one.
-std::optional<std::string> ComplaintOf(Source& source, const Format* format,
-                                       const ImportArguments& arguments) {
+std::optional<std::string> ComplaintOf(const Settings& settings, Source& source,
+                                       const Format* format, const ImportArguments& arguments) {
   const Source::Head head = source.LookAhead();
   const std::string file = NameOfInput(arguments.file);
   if (const Compression* packed = source.compression()) {
     return file + " is compressed with " + std::string(packed->name) +
            (packed->name == "zip" ? " (if it is a spreadsheet, save it as CSV): " : ": ") +
-           DecompressingCommand(*packed, arguments);
+           DecompressingCommand(*packed, arguments) + settings.ConnectionWords();
   }
   if (!source.encoding_error().empty()) return file + " " + source.encoding_error();
   if (const auto foreign = DescribeUnsupportedFormat(head.text)) return file + " " + *foreign;
@@ -166,7 +166,7 @@ FormatOptions Import::Options() const {
 // False: there is nothing to read, or nothing that can be.
 bool Import::Begin() {
   format_ = FindFormat(arguments_.format);
-  if (const auto complaint = ComplaintOf(source_, format_, arguments_)) {
+  if (const auto complaint = ComplaintOf(settings_, source_, format_, arguments_)) {
     intake_.Fail(0, *complaint);
     return false;
   }

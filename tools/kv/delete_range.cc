@@ -31,8 +31,8 @@ std::string GoOnWith(const Range& left, bool return_previous) {
 ExitCode BrokenOff(const Settings& settings, const DeleteOutput& output, std::uint64_t deleted,
                    const Range& left, bool return_previous, const Error* error) {
   if (!settings.json || !std::cout) {
-    PrintError(Grouped(deleted) +
-               " keys deleted so far. To resume, run: " + GoOnWith(left, return_previous));
+    PrintError(Grouped(deleted) + " keys deleted so far. To resume, run: " +
+               GoOnWith(left, return_previous) + settings.ConnectionWords());
   }
   if (settings.json) {
     Json json;

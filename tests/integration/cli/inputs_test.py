@@ -109,6 +109,18 @@ class Syntax(InputsTest):
             self.assertRegex(self.shell(hint).stdout, rb"\A[^\n]+\tsecond\n\Z", hint)
             self.assertEqual(self.expect(OK, "del", "--from", "", "--yes"), b"1\n", hint)
 
+    def test_hints_name_the_cluster(self):
+        self.load([(b"j/1", b"x"), (b"j/2", b"y")])
+        self.shell("echo k=v | gzip >packed")
+        for command, pattern in (
+            ("del --prefix j/ --return-previous --step 1 >/dev/full", rb"run: (.*)"),
+            ("import --format env packed", rb"gzip: (.*?)(; no records were written)?\n"),
+        ):
+            hint = re.search(pattern, self.shell(f"quorate {command}").stderr)[1]
+            self.assertIn(f" --endpoints={self.cluster.endpoints()}".encode(), hint)
+            self.assertEqual(self.shell(b"unset QUORATE_ENDPOINTS; " + hint).returncode, OK, hint)
+        self.assertEqual(self.expect(OK, "scan"), b"k\tv\n")
+
     def test_the_hint_for_a_dashed_value_keeps_its_arguments(self):
         for key in AWKWARD[:5]:
             error = self.quorate("put", os.fsdecode(key), "--it's $fast")[2]
