@@ -5,6 +5,7 @@
 
 #include "client/common/parse.h"
 #include "client/common/user_name.h"
+#include "client/common/utf8.h"
 #include "client/operations/make_call.h"
 #include "client/proto/access_features.h"
 #include "client/proto/wire.pb.h"
@@ -20,6 +21,14 @@ namespace {
 
 constexpr std::string_view kUsers = "users and roles";  // for Operation::newer
 
+// Protobuf cannot carry a name that is not UTF-8. Any other name is left to the node.
+void AddNamesThatAreNotUtf8(const std::vector<std::string>& removed,
+                            std::vector<std::string>& names) {
+  for (const std::string& name : removed) {
+    if (FindInvalidUtf8(name) != std::string_view::npos) names.push_back(name);
+  }
+}
+
 Validation<internal::ErrorPtr> ValidateAccessChange(const AccessChange& change) {
   std::vector<std::string> names;
   for (const User& user : change.users) {
@@ -33,6 +42,8 @@ Validation<internal::ErrorPtr> ValidateAccessChange(const AccessChange& change) 
     names.insert(names.end(), user.roles.begin(), user.roles.end());
   }
   for (const Role& role : change.roles) names.push_back(role.name);
+  AddNamesThatAreNotUtf8(change.removed_users, names);
+  AddNamesThatAreNotUtf8(change.removed_roles, names);
   for (const std::string& name : names) {
     if (IsValidUserName(name)) continue;
     return internal::Invalid(Quoted(name) +

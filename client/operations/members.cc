@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/common/address.h"
+#include "client/common/utf8.h"
 #include "client/operations/make_call.h"
 
 namespace quorate {
@@ -50,6 +51,9 @@ CallPtr AsyncCalls::MakeChangeMembers(const std::vector<MemberChange>& changes,
   call->request = internal::MembersRequest{.changes = changes, .force = o.force};
   if (changes.empty()) Reject(*call, Invalid("the list of membership changes is empty"));
   for (const MemberChange& change : changes) {
+    if (FindInvalidUtf8(change.address + " " + change.directory) != std::string_view::npos) {
+      Reject(*call, Invalid("the address or directory of a member is not UTF-8"));
+    }
     const bool has_address =
         change.kind == MemberChange::Kind::kAdd || change.kind == MemberChange::Kind::kMove;
     if (!has_address || ParseHostPort(change.address)) continue;

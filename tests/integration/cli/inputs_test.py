@@ -170,6 +170,13 @@ class Encodings(InputsTest):
             self.assertEqual(done.returncode, OK, done.stderr)
             json.loads(done.stdout)
 
+    def test_latin_1_names_and_addresses_are_usage_errors(self):
+        for command in ("user remove {}", "role remove {}", "member move 1 {}:7101", "member add 2={}:7101"):
+            done = self.shell("quorate " + command.format(LATIN_1))
+            self.assertEqual(done.returncode, USAGE, done.stderr)
+            self.assertIn(b"UTF-8", done.stderr)
+            self.assertNotIn(b"protobuf", done.stderr)
+
 
 class Limits(InputsTest):
     def test_endless_credentials_are_rejected(self):
