@@ -26,6 +26,14 @@ bool TakesNextWord(const CLI::Option* flag, const std::string& word) {
          word.find('=') == std::string::npos;
 }
 
+// Keeps the value in "--flag=VALUE" intact if it happens to start like an escaped argument.
+void EscapeAttachedValue(std::string& word) {
+  const std::size_t equals = word.find('=');
+  if (!word.starts_with("--") || equals == std::string::npos) return;
+  const std::string value = word.substr(equals + 1);
+  if (UnescapeArgument(value) != value) word = word.substr(0, equals + 1) + EscapeArgument(value);
+}
+
 // `words` are escaped, and `first` is the position after the name of the command. A command line
 // with both a positional argument and a value for --prefix is invalid, so no valid one is changed.
 void MoveArgumentAfterPrefix(const CLI::App& app, const CLI::App& command, std::size_t first,
@@ -110,6 +118,7 @@ std::vector<std::string> PrepareArguments(const CLI::App& app, std::vector<std::
       command = FindSubcommand(app, word);
       after_command = i + 1;
     }
+    EscapeAttachedValue(word);
   }
   if (command != nullptr) MoveArgumentAfterPrefix(app, *command, after_command, words);
   if (command != nullptr) FillOmittedProposal(app, *command, after_command, words);
