@@ -1,6 +1,7 @@
 """Writes that exceed their allowance are repeated by the leader. Clients see neither a duplicate, a reordering nor an expiry."""
 
 import re
+import time
 import unittest
 
 import sanitizers
@@ -24,7 +25,7 @@ def append(key, number, **more):
     return expensive({"append": fields}, **more) if number % 20 == 0 else write("append", fields, **more)
 
 
-class Deferrals(ClusterTest):
+class DeferralTest(ClusterTest):
     # An instrumented leader misses its heartbeats while it receives thousands of writes at once.
     flags = ("--election-timeout", "6s") if sanitizers.ACTIVE else ()
 
@@ -54,6 +55,8 @@ class Deferrals(ClusterTest):
     def deferrals(self):
         return int(re.search(r"\nquorate_deferred_writes_total (\d+)", self.leader.http("/metrics")[1])[1])
 
+
+class Deferrals(DeferralTest):
     def test_a_connection_keeps_its_order(self):
         before = self.deferrals()
         requests = [
@@ -163,6 +166,22 @@ class Deferrals(ClusterTest):
         for field in "allowance", "chain", "starts_chain", "budget", "max_result_bytes":
             header, _ = self.channel.call(write("put", {"key": "k"}, **{field: 1}), "WriteResult")
             self.assertEqual(str(header.error.code), "UNSUPPORTED")
+
+
+class AfterARest(DeferralTest):
+    """The leader has timed no range yet, so only a whole bonus covers the count."""
+
+    size = 1
+
+    def test_a_count_gets_its_whole_bonus_on_an_idle_node(self):
+        for first in range(0, 6000, 100):
+            self.call(write("transaction", {"then": [{"put": {"key": f"k/{first + n}"}} for n in range(100)]}))
+        self.call(expensive({"put": {"key": "bulk"}}, reads=100))
+        time.sleep(2.1)  # longer than any rest
+        before, self.channel = self.deferrals(), self.connect()
+        count = {"read": {"range": {"first": "k/", "last": "k0"}, "count_only": True}}
+        self.call(write("range_transaction", {"then": [count, {"put": {"key": "counted"}}]}))
+        self.assertEqual(self.deferrals(), before)
 
 
 if __name__ == "__main__":
