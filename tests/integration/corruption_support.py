@@ -34,9 +34,16 @@ def load(cluster: Cluster) -> None:
     wait_until(lambda: all(node.says("log_first_index") > 1 for node in cluster), PATIENCE, cluster.logs)
 
 
+def contains(table: Path, part: bytes) -> bool:
+    try:
+        return part in table.read_bytes()
+    except FileNotFoundError:  # A running node removes obsolete tables.
+        return False
+
+
 def reverse_in_table(tables: Iterable[Path], part: bytes) -> None:
     """Reverses `part` in place, in the only table that contains it."""
-    (table,) = (path for path in tables if part in path.read_bytes())
+    (table,) = (path for path in tables if contains(path, part))
     with open(table, "r+b") as file:
         for found in re.finditer(re.escape(part), file.read()):
             file.seek(found.start())
