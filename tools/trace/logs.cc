@@ -15,17 +15,34 @@ namespace quorate::tools {
 namespace {
 
 constexpr std::chrono::milliseconds kMinReportedClockOffset{250};
+constexpr std::size_t kMaxLogFileBytes = 1 << 30;  // The logs are merged in memory.
+
+Parsed<std::string> ReadLogFile(const std::string& path) {
+  std::ifstream file(path, std::ios::binary);
+  std::string text;
+  for (std::string chunk(1 << 16, '\0'); file;) {
+    file.read(chunk.data(), std::ssize(chunk));
+    const auto count = static_cast<std::size_t>(file.gcount());
+    if (text.size() + count > kMaxLogFileBytes) {
+      return tl::make_unexpected(path + " is too large: a log file is limited to " +
+                                 std::to_string(kMaxLogFileBytes >> 30) +
+                                 " GiB. Pass only the lines of the incident");
+    }
+    text.append(chunk, 0, count);
+  }
+  if (file.bad() || !file.eof()) return tl::make_unexpected(path + " cannot be read");
+  return text;
+}
 
 ExitCode PrintMergedLogs(const std::vector<std::string>& files) {
   std::vector<NodeLog> logs;
   for (const std::string& path : files) {
-    std::ifstream file(path, std::ios::binary);
-    const std::string text{std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
-    if (!file) {
-      PrintError(path + " cannot be read");
+    const Parsed<std::string> text = ReadLogFile(path);
+    if (!text) {
+      PrintError(text.error());
       return kExitOther;
     }
-    logs.push_back(ParseNodeLog(text));
+    logs.push_back(ParseNodeLog(*text));
   }
   EstimateClockOffsets(logs);
   for (const NodeLog& log : logs) {
