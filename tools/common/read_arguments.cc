@@ -51,7 +51,7 @@ void AddReadOptions(Syntax command, ReadArguments& arguments) {
   command
       .Option("--sla", arguments.sla,
               "List read levels in order of preference, with latency budgets: 'strong@20ms > "
-              "bounded:200ms@10ms > eventual'. Overrides --read and --on-unmet")
+              "bounded:200ms@10ms > eventual'. Overrides --on-unmet, and any --read except as-of")
       .Check([](const std::string& text) { return Complaint(ParseSla(text)); }, "SLA")
       .HiddenWhileEmpty();  // as above
   command

@@ -26,6 +26,10 @@ DeletedBatch DeleteBefore(Client& client, const Range& range, const std::string&
 
 DeletedBatch DeleteAndReturnBatch(Client& client, const Range& range, std::uint32_t max_keys,
                                   const WriteOptions& options) {
+  // A range transaction would accept these bounds, which are a mistake.
+  if (!range.last.empty() && range.first >= range.last) {
+    return {.reply = client.DeleteRange(range, max_keys, options)};
+  }
   // A repeat must send the same write, so the bounds cannot depend on the keys that are left.
   if (!options.idempotency_key.empty()) return DeleteBefore(client, range, "", options);
   for (;; max_keys /= 2) {

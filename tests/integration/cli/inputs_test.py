@@ -51,6 +51,7 @@ class Options(InputsTest):
         printed = self.expect(OK, "del", "--prefix", "j/", "--return-previous", "--step", 70)
         self.assertEqual(printed, b"".join(b"%s\t%s\n" % record for record in records))
         self.assertEqual(self.expect(NOT_FOUND, "del", "--prefix", "j/", "--return-previous"), b"")
+        self.expect(USAGE, "del", "--from", "z", "--to", "a", "--return-previous")
         self.load(records)
         reply = self.json("del", "--from", "j", "--to", "k", "--return-previous")
         self.assertEqual([(item["key"].encode(), item["value"].encode()) for item in reply["previous_items"]], records)
@@ -192,6 +193,10 @@ class Limits(InputsTest):
             self.assertNotEqual(done.returncode, OK, command)
             self.assertIn(limit, done.stderr, command)
         self.assertEqual(self.shell("quorate --secret-file <(printf '%0256d \\r\\n' 0) --print-config").returncode, OK)
+
+    def test_a_log_file_is_read_up_to_its_limit(self):
+        self.assertIn("1 GiB", self.error_of(OTHER, "logs", "/dev/zero"))
+        self.assertIn("cannot be read", self.error_of(OTHER, "logs", self.cluster.directory))
 
     def test_a_transaction_is_counted_while_it_is_read(self):
         self.expect(OK, "txn", "--range", "-", stdin=b"then\n" + b"del k\n" * 4096)
