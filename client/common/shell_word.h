@@ -27,20 +27,23 @@ inline std::string EscapedShellWord(std::string_view bytes) {
   return word + "'";
 }
 
-// Returns the simplest form: the bare word, '...', or $'...'.
-inline std::string ShellWord(std::string_view bytes) {
+// Returns the bare word or '...', which every shell reads. Control characters stay as they are.
+inline std::string PosixShellWord(std::string_view bytes) {
   constexpr std::string_view kPlain =
       "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+=:,./@%";
   // zsh expands a leading "=".
   if (!bytes.empty() && bytes[0] != '=' && bytes.find_first_not_of(kPlain) == bytes.npos) {
     return std::string(bytes);
   }
-  if (std::ranges::any_of(bytes, [](unsigned char c) { return c < ' ' || c > '~'; })) {
-    return EscapedShellWord(bytes);
-  }
   std::string word = "'";
   for (const char c : bytes) word += c == '\'' ? "'\\''" : std::string(1, c);
   return word + "'";
+}
+
+// Returns the simplest form in printable ASCII: the bare word, '...', or $'...'.
+inline std::string ShellWord(std::string_view bytes) {
+  const auto is_printable = [](unsigned char c) { return c >= ' ' && c <= '~'; };
+  return std::ranges::all_of(bytes, is_printable) ? PosixShellWord(bytes) : EscapedShellWord(bytes);
 }
 
 // Returns a flag with a key as its value. "=" keeps a key such as "--" from being read as syntax.

@@ -9,6 +9,7 @@
 
 #include "client/common/quantity.h"
 #include "client/common/shell_word.h"
+#include "client/common/utf8.h"
 #include "client/testing/faults/notation.h"
 #include "client/testing/faults/replay.h"
 #include "client/testing/faults/report.h"
@@ -21,9 +22,15 @@ using testing::internal::Counted;
 using testing::internal::RunReport;
 using testing::internal::TextOf;
 
+// Programs split the replay command with parsers that lack $'...', so that form is used only for
+// the bytes that JSON cannot carry.
+std::string ReplayWord(const std::string& word) {
+  return FindInvalidUtf8(word) == std::string::npos ? PosixShellWord(word) : EscapedShellWord(word);
+}
+
 std::string ReplayCommand(const Failure& failure, const std::vector<std::string>& arguments) {
-  std::string command = "quorate test --replay " + ShellWord(FormatReplay(failure.faults));
-  for (const std::string& argument : arguments) command += " " + ShellWord(argument);
+  std::string command = "quorate test --replay " + ReplayWord(FormatReplay(failure.faults));
+  for (const std::string& argument : arguments) command += " " + ReplayWord(argument);
   return command;
 }
 
