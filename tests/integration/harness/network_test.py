@@ -4,6 +4,7 @@ import array
 import fcntl
 import os
 import random
+import select
 import signal
 import socket
 import subprocess
@@ -311,8 +312,8 @@ class ProxyLinks(unittest.TestCase):
             self.set(forward=chance.choice(({}, {"drop": 0.5}, {"reorder": 0.5, "duplicate": 0.3, "reorder_by_us": 3000},
                                             {"flow": "vanish"}, {"flow": "stall"}, {"delay_us": 5000})))
             piece = stream[sent:sent + chance.choice((1, 3, 19, 4000, 300_000))]
-            connection.sendall(piece)
-            sent += len(piece)
+            if select.select([], [connection], [], 0.01)[1]:  # A stalled link accepts only what fits into its buffers.
+                sent += connection.send(piece)
         self.set()
         connection.shutdown(socket.SHUT_WR)
         self.wait_closed("x")
