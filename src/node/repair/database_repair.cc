@@ -172,6 +172,13 @@ std::uint64_t DatabaseRepair::NeededBytes() const {
   return bytes + deps_.disk.FreeBytesNeeded();
 }
 
+bool DatabaseRepair::StillLacksSpace() const {
+  if (!LacksSpace()) return false;
+  const std::uint64_t needed = NeededBytes();
+  const bool hit_quota = deps_.receiver.free_at_failure() > needed;
+  return hit_quota || deps_.files.FreeBytes(deps_.directory.path()).value_or(0) <= needed;
+}
+
 RepairStatus::Step DatabaseRepair::CurrentStep() const {
   using enum RepairStatus::Step;
   if (rebuilder_.active() || deps_.installer.pending()) return kReplaying;

@@ -75,6 +75,8 @@ class DatabaseRepair {
   bool NeedsPeer() const;
   // True if a snapshot does not fit beside the corrupt database.
   bool LacksSpace() const { return deps_.receiver.lacks_space() && !rebuilder_.active(); }
+  // Like LacksSpace(), but false if enough space has been freed since the last transfer.
+  bool StillLacksSpace() const;
   // The confirmed corruption, or an empty string.
   const std::string& corruption() const { return corruption_; }
   // Meaningful while there is a confirmed corruption.

@@ -171,6 +171,8 @@ class SnapshotReceiver {
   bool lacks_space() const { return lacks_space_; }
   // The free space that this attempt needed.
   std::uint64_t needed_bytes() const { return needed_bytes_; }
+  // The free space when that attempt failed. It can exceed the need, because it ignores quotas.
+  std::uint64_t free_at_failure() const { return free_at_failure_; }
   void ForgetLackOfSpace() { lacks_space_ = false; }
   bool busy() const { return jobs_ > 0; }
 
@@ -249,6 +251,7 @@ class SnapshotReceiver {
   std::deque<Piece> pieces_;  // together with those being written at most the window
   std::uint64_t received_ = 0;
   std::uint64_t needed_bytes_ = 0;
+  std::uint64_t free_at_failure_ = 0;
   bool handed_out_all_ = false;
   bool lacks_space_ = false;
   int damaged_ = 0;  // times that this snapshot has arrived so

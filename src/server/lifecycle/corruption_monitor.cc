@@ -46,7 +46,7 @@ void CorruptionMonitor::Sweep(raft::Time now) {
       }));
   const RepairPolicy::Input input = TakePolicyInput();
   const RepairPolicy::Decision decision = policy_.Decide(input, now);
-  if (decision.may_discard && core.apply_stopped() && replica.repair().LacksSpace()) {
+  if (decision.may_discard && core.apply_stopped() && replica.repair().StillLacksSpace()) {
     replica.RebuildState(replica.repair().corruption());
   }
   if (decision.start_check) deps_.verifier.RequestCheck();
