@@ -239,6 +239,13 @@ TEST(WritePacer, PacedAndUnpacedRangesShareTwoThirds) {
   EXPECT_NEAR(busy / std::chrono::duration<double>(100s), 2.0 / 3, 0.01);
 }
 
+TEST(WritePacer, TheSecondShareDoesNotLengthenABurstOfRanges) {
+  WritePacer pacer;
+  raft::Duration burst{0};
+  for (; pacer.Open(/*flushing=*/false, 10s).overrun; burst += 2ms) pacer.OnStarted(2ms, 10s);
+  EXPECT_EQ(burst, 8ms);  // a third of kMaxBurst, rounded up to whole ranges
+}
+
 TEST(WritePacer, ALongRangeLeavesRoomForUnpacedOnes) {
   WritePacer pacer;
   for (int i = 0; i < 3; ++i) pacer.OnStarted(1s, 10s);
