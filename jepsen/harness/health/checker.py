@@ -35,6 +35,11 @@ class Sample:
     result: str
     detail: str = ""
 
+    @property
+    def since(self) -> int:
+        """The earliest time for which the result is proven. A request may have waited for the node to begin serving."""
+        return self.until if self.result == SERVED else self.at
+
 
 @dataclass(frozen=True)
 class Rule:
@@ -60,7 +65,7 @@ def periods(samples: list[Sample], result: str) -> Iterator[Period]:
             yield run
             run = None
         if sample.result == result:
-            run = (run[0] if run else sample.at, sample.until)
+            run = (run[0] if run else sample.since, sample.until)
     if run:
         yield run
 

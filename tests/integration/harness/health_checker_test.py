@@ -58,6 +58,15 @@ class Rules(unittest.TestCase):
         self.assertEqual(found(series("/readyz", (UNREADY, 5), (READY, 5)), serving), [])
         self.assertEqual(found(series("/readyz", (UNREADY, 5.5), (READY, 4)), serving), ["serving-but-unready"])
 
+    def test_service_begins_with_the_first_success(self):
+        def served(*periods):
+            return [Sample(1, "HTTP", WRITE, at * SECOND, until * SECOND, SERVED) for at, until in periods]
+
+        unready = series("/readyz", (UNREADY, 15))
+        self.assertEqual(found(unready, served((0, 6))), [])
+        self.assertEqual(found(unready, served((0, 6), (6, 10))), [])
+        self.assertEqual(found(unready, served((0, 6), (6, 9), (9, 11))), ["serving-but-unready"])
+
     def test_a_node_that_fails_or_only_forwards_may_be_unready(self):
         for result in (FAILED, WRITTEN, DECLINED):
             self.assertEqual(found(series("/readyz", (UNREADY, 10)), series(WRITE, (result, 10))), [])
