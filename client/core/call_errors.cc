@@ -87,8 +87,7 @@ Error DeadlineError(const Call& call, const NodeTable& nodes,
   // A refused read reports the refusal with its numbers. A write does so only if an operator must
   // act (a full disk or a frozen cluster), because more waiting would not help.
   const Error* refusal = call.route.refusal.get();
-  if (refusal != nullptr && (!call.is_write() || refusal->code == ErrorCode::kDiskFull ||
-                             refusal->code == ErrorCode::kFrozen)) {
+  if (refusal != nullptr && (!call.is_write() || NeedsOperator(refusal->code))) {
     Error error = *refusal;
     error.detail += "; " + passed + " while retrying: " + OtherTroubles(nodes, *refusal);
     return error;

@@ -21,7 +21,7 @@ constexpr int kMaxUnreachableRounds = 3;
 constexpr int kSilenceDivisor = 3;
 // A read that timed out on a node is retried only if more than this time is left.
 constexpr milliseconds kMinTimeToReread{100};
-// A write is not retried in the last quarter of its time, or in this much if that is shorter.
+// A write is not retried if less time is left, unless that is over a quarter of its whole time.
 constexpr milliseconds kMinTimeToRewrite{100};
 
 bool IsRetriable(const RetryFacts& call, const Error& refusal) {
@@ -85,9 +85,12 @@ std::optional<nanoseconds> RetryPolicy::SilenceTimeout(const RetryFacts& call,
   return std::max<nanoseconds>(kMinSilence, call.time_left / kSilenceDivisor);
 }
 
-bool RetryPolicy::IsTooLateToRetry(const RetryFacts& call, nanoseconds elapsed) {
-  return !IsSafeToResend(call) &&
-         call.time_left < std::min<nanoseconds>(kMinTimeToRewrite, elapsed / 3);
+bool RetryPolicy::IsTooLateToRetry(const RetryFacts& call, ErrorCode refusal, nanoseconds elapsed,
+                                   nanoseconds round_trip) {
+  if (IsSafeToResend(call) && !NeedsOperator(refusal)) return false;
+  // A reply may take somewhat longer than the round trip, which is the best recent one.
+  const auto needed = std::max<nanoseconds>(kMinTimeToRewrite, round_trip * 5 / 4);
+  return call.time_left < std::min(needed, elapsed / 3);
 }
 
 RetryDecision RetryPolicy::OnRefusal(const RetryFacts& call, RetryProgress& progress,

@@ -51,6 +51,11 @@ constexpr bool HasEffect(RetryFacts::Kind kind) {
   return kind == RetryFacts::Kind::kWrite || kind == RetryFacts::Kind::kClusterChange;
 }
 
+// Whether an error usually lasts until an operator acts, so that a failed write must report it.
+constexpr bool NeedsOperator(ErrorCode code) {
+  return code == ErrorCode::kDiskFull || code == ErrorCode::kFrozen;
+}
+
 // The retry history of one call. The call stores it and the policy updates it.
 struct RetryProgress {
   int immediate_retries = 0;    // left before the next backoff
@@ -84,8 +89,11 @@ class RetryPolicy {
   // Whether a request may be sent again although an earlier attempt may have been executed.
   static bool IsSafeToResend(const RetryFacts& call);
   // Whether a rejected call should wait for its deadline. If the reply to another attempt came too
-  // late, a write that was certainly not executed would end with an unknown outcome.
-  static bool IsTooLateToRetry(const RetryFacts& call, std::chrono::nanoseconds elapsed);
+  // late, a write that was certainly not executed would end with an unknown outcome, and without
+  // the `refusal`. `round_trip` is the leader's, or 0.
+  static bool IsTooLateToRetry(const RetryFacts& call, ErrorCode refusal,
+                               std::chrono::nanoseconds elapsed,
+                               std::chrono::nanoseconds round_trip);
 
   // How long a node may stay silent after a request before OnSilence() is due. Returns nothing if
   // the call must stay with that node.

@@ -48,13 +48,28 @@ RetryPolicy NewPolicy(bool wait_for_nodes = false) {
 TEST(RetryPolicy, APlainWriteIsNotRetriedJustBeforeItsDeadline) {
   const auto too_late = [](RetryFacts call, auto elapsed, auto left) {
     call.time_left = left;
-    return RetryPolicy::IsTooLateToRetry(call, elapsed);
+    return RetryPolicy::IsTooLateToRetry(call, ErrorCode::kNoLeader, elapsed, /*round_trip=*/0ms);
   };
   EXPECT_TRUE(too_late(kPlainWrite, 1950ms, 50ms));
   EXPECT_FALSE(too_late(kPlainWrite, 1850ms, 150ms));
   EXPECT_FALSE(too_late(kPlainWrite, 10ms, 40ms));
   EXPECT_FALSE(too_late(kSessionWrite, 1950ms, 50ms));
   EXPECT_FALSE(too_late(kRead, 1950ms, 50ms));
+}
+
+TEST(RetryPolicy, ALastRetryDoesNotHideAnErrorThatNeedsAnOperator) {
+  const auto too_late = [](ErrorCode refusal, auto left, auto round_trip) {
+    RetryFacts call = kSessionWrite;
+    call.time_left = left;
+    return RetryPolicy::IsTooLateToRetry(call, refusal, 2s - left, round_trip);
+  };
+  EXPECT_TRUE(too_late(ErrorCode::kDiskFull, 50ms, 1ms));
+  EXPECT_TRUE(too_late(ErrorCode::kFrozen, 50ms, 1ms));
+  EXPECT_FALSE(too_late(ErrorCode::kDiskFull, 150ms, 1ms));
+  EXPECT_TRUE(too_late(ErrorCode::kDiskFull, 150ms, 140ms));
+  EXPECT_FALSE(too_late(ErrorCode::kDiskFull, 200ms, 140ms));
+  EXPECT_FALSE(too_late(ErrorCode::kDiskFull, 600ms, 1s));
+  EXPECT_FALSE(too_late(ErrorCode::kNoLeader, 50ms, 140ms));
 }
 
 Action AfterFirstRefusal(const RetryFacts& call, const Error& refusal, bool names_itself = false) {
