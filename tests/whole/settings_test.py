@@ -6,6 +6,7 @@ import subprocess
 import unittest
 
 from harness.plan import Plan
+from harness.shape import Shape
 from harness.simulation import server_settings, tuning
 from processes import BIN, ROOT
 
@@ -72,6 +73,14 @@ class Settings(unittest.TestCase):
             chosen = [server_settings.choose(seed, 1, True, value_bytes) for seed in range(40)]
             sizes = [int(one["--watch-bytes"].removesuffix("KiB")) << 10 for one in chosen if "--watch-bytes" in one]
             self.assertIn(min(sizes) // value_bytes, range(32, 40))
+
+    def test_a_segment_holds_several_large_values(self):
+        def segments(value_bytes):
+            plans = [Plan("register", seed=seed, shape=Shape(value_bytes=value_bytes)) for seed in range(40)]
+            return {words[words.index("--segment-bytes") + 1] for plan in plans for words in [tuning.flags_of(plan, 1)]}
+
+        self.assertEqual(segments(None), {"4KiB", "32KiB", "256KiB", "4096KiB"})
+        self.assertEqual(segments(64 << 10), {"256KiB", "4096KiB"})
 
 
 if __name__ == "__main__":

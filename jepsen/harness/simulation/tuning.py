@@ -11,6 +11,8 @@ from harness.simulation.conditions import Conditions, of_seed
 from nemesis import REGISTRY
 
 MAX_RATE_OF_SLOW_DISKS = 200
+# A new segment costs several syncs. A node that needs one for every write cannot keep up with the load on a slow disk.
+MIN_VALUES_PER_SEGMENT = 4
 LARGEST_MEMTABLE = ("--memtable-bytes", f"{max(SIZES['--memtable-bytes']) // KIB}KiB")  # exceeds a small --memory
 
 
@@ -26,7 +28,9 @@ def conditions_of(plan: Plan) -> Conditions:
 
 def flags_of(plan: Plan, node: int) -> list[str]:
     has_sizes = plan.kind.sets_sizes or any(REGISTRY[name].sets_sizes for name in plan.nemeses)
-    sizes = [] if has_sizes else storage_flags(plan.seed, node, defaults=tuple(server_settings.BUFFERS))
+    min_segment = MIN_VALUES_PER_SEGMENT * (plan.shape.value_bytes or 0)
+    defaults = tuple(server_settings.BUFFERS)
+    sizes = [] if has_sizes else storage_flags(plan.seed, node, defaults=defaults, min_segment=min_segment)
     chosen = server_settings.choose(plan.seed, node, not plan.kind.sets_sizes, plan.shape.value_bytes)
     chosen.update(plan.kind.server_settings)
     if LARGEST_MEMTABLE in zip(sizes, sizes[1:]):
