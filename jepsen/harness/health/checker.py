@@ -20,7 +20,7 @@ SERVED, WRITTEN, DECLINED, FAILED = "served", "written", "declined", "failed"
 QUEUED = "queued"  # It failed while a narrow link was full. Bytes moved, so the node may be ready.
 LOST = "lost"  # The node restarted meanwhile. A power cut closes no socket, so the write only timed out.
 WRITE = "write"
-QUICK_WRITE = "quick write"  # It overlaps the write that follows a failure, and counts only if it succeeds.
+QUICK_WRITE = "quick write"  # It overlaps the write that follows a failure, and counts unless it fails.
 
 Period = tuple[int, int]
 
@@ -98,7 +98,8 @@ def violations(samples: Iterable[Sample], stalls: list[Period]) -> Iterator[dict
             continue
         writes = series.get((node, port, WRITE), [])
         # Only the HTTP API tells every deliberate rejection from a failure.
-        declined = [(one.at, one.until) for one in series.get((node, "HTTP", WRITE), []) if one.result == DECLINED]
+        through_http = series.get((node, "HTTP", WRITE), []) + series.get((node, "HTTP", QUICK_WRITE), [])
+        declined = [(one.at, one.until) for one in through_http if one.result == DECLINED]
         quick = series.get((node, port, QUICK_WRITE), [])
         for rule in RULES:
             succeeded = [(one.at, one.until) for one in quick if rule.writes == FAILED and one.result == WRITTEN]

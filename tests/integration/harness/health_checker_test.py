@@ -115,6 +115,11 @@ class Rules(unittest.TestCase):
         self.assertEqual(found(etcd, series(WRITE, (WRITTEN, 10))), ["ready-but-failing"])
         self.assertEqual(found(etcd, series(WRITE, (DECLINED, 10))), [])
 
+    def test_a_write_that_waits_does_not_hide_a_rejection(self):
+        for node, expected in ((1, []), (2, ["ready-but-failing"])):
+            quick = series(QUICK_WRITE, (FAILED, 4.5), (DECLINED, 1), (FAILED, 4.5), node=node)
+            self.assertEqual(found(self.ready, self.failing, quick), expected)
+
     def test_only_a_narrow_link_that_stays_full_excuses_a_write(self):
         narrow, slow = (Condition(kind, bytes_per_second=1000) for kind in ("narrow", "slow"))
         for before, after, carried, excused in (
