@@ -46,9 +46,15 @@ bool PeerAdmission::MayBeOutdated(const KnownMembers& known, raft::Time now) con
   return joining || behind || known.age.value_or(now - started_) > kMaxMembershipAge;
 }
 
+// A node that restarts after its configuration's entry was compacted no longer knows that index,
+// and sends 0.
+raft::Index ConfigurationIndexBound(const peer::PeerHello& hello) {
+  return hello.configuration_index() != 0 ? hello.configuration_index() : hello.log_start();
+}
+
 // An uncommitted configuration of this node may be replaced by one with a lower index.
 bool HasLaterConfiguration(const peer::PeerHello& hello, const KnownMembers& known) {
-  return hello.configuration_index() > known.commit;
+  return ConfigurationIndexBound(hello) > known.commit;
 }
 
 HandshakeRejection DescribeUnconfirmed(const peer::PeerHello& hello, const std::string& dialled,

@@ -43,6 +43,8 @@ class PeerAdmission {
   raft::Index newest_configuration_ = 0;  // of any admitted member
 };
 
+// The highest index at which the sender's configuration can have been written.
+raft::Index ConfigurationIndexBound(const peer::PeerHello& hello);
 // True if the sender's configuration can be one that this node has missed.
 bool HasLaterConfiguration(const peer::PeerHello& hello, const KnownMembers& known);
 

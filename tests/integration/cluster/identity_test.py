@@ -97,6 +97,27 @@ class Identity(unittest.TestCase):
         cluster[3].start()
         cluster.wait_ready()
 
+    def test_a_member_that_was_down_accepts_a_new_leader_whose_addition_was_compacted(self):
+        flags = ["--segment-bytes", "4KiB", "--log-retain", "0", "--log-max", "16KiB", "--memtable-bytes", "64KiB"]
+        self.cluster = cluster = self.enterContext(Cluster(3, flags=flags))
+        cluster.wait_ready()
+        cluster[3].kill()
+        new = self.beside(cluster[1], "new")
+        new.id, new.members = 9, f"9=127.0.0.1:{new.peer_port}"
+        new.flags += ["--join", cluster[1].peer_address]
+        new.start()
+        self.succeed("member", "add", new.members)
+        for number in range(30):
+            self.succeed("put", f"k{number}", "v" * 20_000)
+        wait_until(lambda: new.says("log_first_index") > 20, 60, new.log_tail)
+        new.kill()
+        new.start()
+        wait_until(new.ready, 60, new.log_tail)
+        self.succeed("leader", "move", new.id)
+        cluster[3].start()
+        wait_until(cluster[3].ready, 60, cluster[3].log_tail)
+        self.assertEqual(cluster[3].says("leader"), new.id)
+
     def join_after_renumbering(self, size):
         cluster = self.start(size)
         addresses = {node.id: f"127.0.0.1:{port}" for node, port in zip(cluster, free_ports(size))}

@@ -86,6 +86,17 @@ TEST(PeerAdmission, OnlyANodeThatMayHaveMissedAChangeDoubtsItsAddresses) {
   EXPECT_FALSE(HasLaterConfiguration(later, known));
 }
 
+TEST(PeerAdmission, ACompactedConfigurationIsAtMostAsNewAsTheStartOfTheLog) {
+  const raft::Configuration ours = Established(5, 6);
+  KnownMembers known{ours, ours};
+  peer::PeerHello restarted = HelloOfNode2(kOriginal);
+  restarted.set_log_start(50);
+  known.commit = 49;
+  EXPECT_TRUE(HasLaterConfiguration(restarted, known));
+  known.commit = 50;
+  EXPECT_FALSE(HasLaterConfiguration(restarted, known));
+}
+
 TEST(PeerAdmission, EstablishedClustersCompareTheirIdAndIncarnation) {
   const raft::Configuration ours = Established(5, 6);
   raft::Configuration bootstrapping = Established(7, 8);
