@@ -127,9 +127,8 @@ class ProxyNetwork(Network):
             faults["refuse"] |= back.kind == "cut"
             faults["backward"] = direction(back)
         else:
-            if there.kind == "lossy":
-                faults["forward"]["only_peer_frames"] = True
             faults["backward"] = direction(back if back.kind in ("blackhole", "slow", "narrow", "mtu") else OK, steady)
+            faults["forward"]["only_peer_frames"] = faults["backward"]["only_peer_frames"] = True
         return faults
 
     def carry_client_ports(self, cluster):

@@ -4,7 +4,8 @@
 //     -> {"ok":true,"links":{"1>2":"127.0.0.1:40001"}}
 //   {"do":"set","links":{"1>2":{"refuse":false,"forward":{"flow":"pass","delay_us":0,"jitter_us":0,
 //     "bytes_per_second":0,"drop":0,"duplicate":0,"reorder":0,"reorder_by_us":20000},"backward":{}}}}
-//     "only_peer_frames":true exempts the client protocol from drop, duplicate and reorder
+//     "only_peer_frames":true exempts the client protocol from drop, duplicate and reorder, and
+//       stalls it if the flow is "vanish"
 //     "max_packet":1400 drops longer packets unacknowledged, which may need root
 //     what is not mentioned is healthy; all links of one command change together, or none
 //   {"do":"reset","links":["1>2"]}    open connections end with RST

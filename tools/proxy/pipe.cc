@@ -51,9 +51,14 @@ void Pipe::Stop() {
   turn_timer_.cancel();
 }
 
+// During an outage, TCP delays bytes. It never acknowledges some and then continues without them.
+Flow Pipe::flow() const {
+  return faults_.flow == Flow::kVanish && KeepsTcpGuarantees() ? Flow::kStall : faults_.flow;
+}
+
 void Pipe::ArmRead() {
   const bool room = queued_bytes_ + output_.size() - written_ < kMaxQueuedBytes;
-  if (stopped_ || read_armed_ || source_ended_ || !room || faults_.flow == Flow::kStall) return;
+  if (stopped_ || read_armed_ || source_ended_ || !room || flow() == Flow::kStall) return;
   read_armed_ = true;
   if (crossed_ - Line::kReadAhead > Clock::now()) return AwaitTurn();
   from_.async_wait(Socket::wait_read, [this, keep = Keep()](const error_code& error) {
@@ -71,7 +76,7 @@ void Pipe::AwaitTurn() {
 }
 
 void Pipe::OnReadable() {
-  if (faults_.flow == Flow::kStall) return;
+  if (flow() == Flow::kStall) return;
   error_code error;
   const std::size_t most = std::min(buffer_.size(), line_.TurnBytes());
   const std::size_t bytes = from_.read_some(boost::asio::buffer(buffer_.data(), most), error);
@@ -95,12 +100,12 @@ void Pipe::OnSourceEnd(bool broken) {
 
 void Pipe::OnPiece(const Piece& piece) {
   const bool frame = piece.frame;
-  if (faults_.flow == Flow::kVanish && (frame || cutter_.raw())) {
+  if (frame) carries_client_protocol_ = piece.type < wire::FrameType::kPeerHello;
+  if (flow() == Flow::kVanish && (frame || cutter_.raw())) {
     counters_.vanished_bytes += piece.bytes.size();
     return;
   }
-  const bool exempt = !frame || IsGreeting(piece.type) ||
-                      (faults_.only_peer_frames && piece.type < wire::FrameType::kPeerHello);
+  const bool exempt = !frame || IsGreeting(piece.type) || KeepsTcpGuarantees();
   if (!exempt && Happens(faults_.drop)) {
     ++counters_.dropped;
     return;
@@ -155,7 +160,7 @@ void Pipe::Flush() {
     queued_bytes_ -= queue_.front().bytes.size();
     queue_.pop_front();
   }
-  if (faults_.flow != Flow::kStall) Write();
+  if (flow() != Flow::kStall) Write();
   ArmTimer();
   if (source_ended_) on_change_();
 }

@@ -54,6 +54,8 @@ class Pipe {
   };
 
   bool Drained() const { return queue_.empty() && written_ == output_.size(); }
+  bool KeepsTcpGuarantees() const { return faults_.only_peer_frames && carries_client_protocol_; }
+  Flow flow() const;
   void ArmRead();
   void AwaitTurn();
   void OnReadable();
@@ -86,6 +88,7 @@ class Pipe {
   Clock::time_point crossed_{};    // when the bytes read so far have crossed the line
   std::string output_;             // due
   std::size_t written_ = 0;        // of output_
+  bool carries_client_protocol_ = false;  // known once a whole frame was cut
   bool read_armed_ = false;
   bool write_armed_ = false;
   bool source_ended_ = false;

@@ -304,6 +304,20 @@ class ProxyLinks(unittest.TestCase):
         self.assertEqual(self.frames("writes", 1, kind=2, **chances)[0], list(range(400)))
         self.assertNotEqual(self.frames("raft", 1, **chances)[0], list(range(400)))
 
+    def test_a_blackhole_holds_forwarded_requests_until_it_heals(self):
+        self.set(forward={"flow": "vanish", "only_peer_frames": True})
+        client, peer = self.dial(), self.dial()
+        requests, raft = frame(1, kind=1) + frame(2, kind=2), frame(3, kind=32) + frame(4)
+        client.sendall(requests)
+        peer.sendall(raft)
+        wait_until(lambda: self.proxy.ask("counters")["x"]["forward"]["frames"] == 4, PATIENCE, "frames were not read")
+        self.vanishes("forward", len(raft))
+        client.sendall(frame(5, kind=2))
+        time.sleep(0.2)
+        self.assertEqual(self.sink.data, b"")
+        self.set()
+        self.arrives(requests + frame(5, kind=2))
+
     def test_faults_that_come_and_go_never_break_a_stream(self):
         chance, self.sink.data = random.Random(5), b""
         connection, sent = self.dial(), 0
@@ -365,6 +379,28 @@ class StandIn:
 
     def __iter__(self):
         return iter(self.nodes.values())
+
+
+class ProxyNetwork(unittest.TestCase):
+    def test_a_blackhole_delays_a_forwarded_handshake_and_its_reply(self):
+        hello, reply = frame(1, kind=1), frame(2, kind=1)
+        sink, network = Sink(answer=reply), net.make("proxy")
+        self.addCleanup(sink.close)
+        self.addCleanup(network.stop)
+        nodes = [types.SimpleNamespace(id=number, peer_port=sink.port, client_port=0) for number in (1, 2)]
+        network.attach(StandIn(nodes))
+        network.blackhole(1, 2)
+        network.blackhole(2, 1)
+        host, port = nodes[0].routes[2].split(":")
+        with socket.create_connection((host, int(port)), timeout=PATIENCE) as connection:
+            connection.sendall(hello)
+            wait_until(lambda: network.counters()["1>2"]["forward"]["frames"] == 1, PATIENCE, "the handshake was not read")
+            self.assertEqual(sink.data, b"")
+            network.set({(1, 2): net.OK})
+            wait_until(lambda: network.counters()["1>2"]["backward"]["frames"] == 1, PATIENCE, "the handshake was lost")
+            self.assertEqual(select.select([connection], [], [], 0.2)[0], [])
+            network.heal()
+            self.assertEqual(connection.recv(len(reply), socket.MSG_WAITALL), reply)
 
 
 @unittest.skipIf(namespaces.unavailable(), f"SKIPPED: {namespaces.unavailable()}")
