@@ -1,0 +1,392 @@
+#include "tests/property/frozen/scripted_logs.h"
+
+#include <initializer_list>
+#include <optional>
+#include <utility>
+
+#include "client/proto/limits.h"
+#include "client/proto/wire.pb.h"
+#include "tests/property/command_generator.h"
+
+namespace quorate::property {
+namespace {
+
+constexpr std::uint64_t kScriptTtlUs = 5'000'000;
+
+class Script {
+ public:
+  Script(const std::string& name, std::uint32_t version)
+      : log_{name + "-" + std::to_string(version)} {
+    Configure(version);
+  }
+
+  void Configure(std::uint32_t version) {
+    Append(raft::EntryKind::kConfiguration, ConfigurationWith(version).Encode());
+  }
+  // Appends the command that `fill` completes, and returns its index.
+  template <typename Fill>
+  raft::Index Add(const Fill& fill) {
+    wire::Command command;
+    command.set_user(user_);
+    command.set_stamp_us(clock_us_);
+    if (session_ != 0) {
+      command.mutable_session()->set_id(session_);
+      command.mutable_session()->set_seq(seq_++);
+    }
+    fill(command);
+    return Append(raft::EntryKind::kCommand, command.SerializeAsString());
+  }
+  // These three apply to the following commands.
+  void ActAs(std::string user) { user_ = std::move(user); }
+  void UseSession(std::uint64_t id, std::uint64_t first_seq = 1) {
+    session_ = id;
+    seq_ = first_seq;
+  }
+  void PassTtl() { clock_us_ += 2 * kScriptTtlUs; }
+
+  struct PutOptions {
+    bool attach = false;
+    std::uint64_t ttl_us = 0;
+    std::uint64_t lease = 0;
+    bool return_previous = false;
+  };
+  void Put(const std::string& key, const std::string& value, const PutOptions& options) {
+    Add([&](wire::Command& command) {
+      wire::Put& put = *command.mutable_put();
+      put.set_key(key);
+      put.set_value(value);
+      put.set_attach(options.attach);
+      put.set_ttl_us(options.ttl_us);
+      put.set_lease(options.lease);
+      put.set_return_previous(options.return_previous);
+    });
+  }
+  void Put(const std::string& key, const std::string& value) { Put(key, value, {}); }
+  template <typename Fill>
+  void Transact(const Fill& fill) {
+    Add([&](wire::Command& command) { fill(*command.mutable_range_transaction()); });
+  }
+  template <typename Fill>
+  void ChangeAccess(const Fill& fill) {
+    Add([&](wire::Command& command) { fill(*command.mutable_change_access()); });
+  }
+  raft::Index OpenSession() {
+    return Add([](auto& command) { command.mutable_open_session()->set_ttl_us(kScriptTtlUs); });
+  }
+  void GrantLease(std::uint64_t id) {
+    Add([&](wire::Command& command) {
+      command.mutable_grant_lease()->set_id(id);
+      command.mutable_grant_lease()->set_ttl_us(kScriptTtlUs);
+    });
+  }
+  void EnableHistory(const std::string& prefix) {
+    Add([&](wire::Command& command) { command.mutable_change_history()->set_enable(prefix); });
+  }
+
+  raft::Index next_index() const { return log_.entries.size() + 1; }
+  NamedLog Finish() { return std::move(log_); }
+
+ private:
+  raft::Index Append(raft::EntryKind kind, const std::string& data) {
+    log_.entries.push_back({1, next_index(), kind, Bytes::Copy(data)});
+    return log_.entries.size();
+  }
+
+  NamedLog log_;
+  std::string user_;
+  std::uint64_t clock_us_ = 1;
+  std::uint64_t session_ = 0;
+  std::uint64_t seq_ = 1;
+};
+
+void SetUser(wire::ChangeAccess& change, const std::string& name, const std::string& role) {
+  wire::User& user = *change.add_users();
+  user.set_name(name);
+  user.add_roles(role);
+}
+
+// A role without a prefix administers.
+void SetRole(wire::ChangeAccess& change, const std::string& name, const std::string& prefix) {
+  wire::Role& role = *change.add_roles();
+  role.set_name(name);
+  role.set_administers(prefix.empty());
+  wire::Grant& grant = *role.add_grants();
+  grant.set_prefix(prefix);
+  grant.set_read(true);
+  grant.set_write(true);
+}
+
+// Alice may use the keys under a/, and Bob those under b/.
+void EnforceAccess(Script& script) {
+  script.ActAs("*");
+  script.ChangeAccess([](wire::ChangeAccess& change) {
+    for (const auto& [name, prefix] : {std::pair("root", ""), {"alice", "a/"}, {"bob", "b/"}}) {
+      SetRole(change, name, prefix);
+      SetUser(change, name, name);
+    }
+    change.set_enforced(true);
+  });
+}
+
+void RemovedAndMissingRoles(Script& script) {
+  EnforceAccess(script);
+  const auto change_and_write = [&](const auto& fill) {
+    script.ActAs("root");
+    script.ChangeAccess(fill);
+    for (const char* user : {"alice", "carol"}) {
+      script.ActAs(user);
+      script.Put("a/1", user);
+      script.Put("c/1", user);
+    }
+  };
+  change_and_write([](auto& change) { change.add_removed_roles("alice"); });
+  change_and_write([](auto& change) { SetRole(change, "alice", "c/"); });
+  change_and_write([](auto& change) { SetUser(change, "carol", "missing"); });
+  change_and_write([](auto& change) { SetRole(change, "missing", ""); });
+  change_and_write([](auto& change) {
+    SetUser(change, "carol", "bob");
+    change.add_removed_roles("bob");
+  });
+}
+
+void OtherUsersSessionsAndLeases(Script& script) {
+  EnforceAccess(script);
+  script.ActAs("alice");
+  const raft::Index session = script.OpenSession();
+  const raft::Index second = script.OpenSession();
+  script.OpenSession();
+  script.GrantLease(7);
+  script.ActAs("bob");
+  script.Put("b/1", "leased", {.lease = 7});
+  script.Add([&](wire::Command& command) {
+    command.mutable_close_session()->set_id(session);
+    command.mutable_close_session()->set_token(std::string(wire::kOpeningTokenBytes, 't'));
+  });
+  script.ActAs("root");
+  script.Add([&](wire::Command& command) { command.mutable_close_session()->set_id(second); });
+  script.ChangeAccess([](wire::ChangeAccess& change) { change.add_removed_users("alice"); });
+}
+
+// Each kind of write meets a key of its own, which is attached to a session. Closing that session
+// shows which keys still are.
+void WritesOfAttachedKeys(Script& script) {
+  const raft::Index session = script.OpenSession();
+  std::uint64_t seq = 0;
+  const auto overwrite = [&](const auto& fill) {
+    const std::string key = "attached/" + std::to_string(++seq);
+    script.UseSession(session, seq);
+    script.Put(key, "1", {.attach = true});
+    script.UseSession(0);
+    script.Add([&](wire::Command& command) { fill(command, key); });
+  };
+  overwrite([](auto& command, auto& key) { command.mutable_increment()->set_key(key); });
+  overwrite([](auto& command, auto& key) { command.mutable_append()->set_key(key); });
+  overwrite([](auto& command, auto& key) { command.mutable_touch()->set_key(key); });
+  overwrite([](auto& command, auto& key) {
+    command.mutable_compare_and_set()->set_key(key);
+    command.mutable_compare_and_set()->set_expected_value("1");
+    command.mutable_compare_and_set()->set_keep_ttl(true);
+  });
+  overwrite([](auto& command, auto& key) {
+    command.mutable_transaction()->add_then()->mutable_increment()->set_key(key);
+  });
+  overwrite([](auto& command, auto& key) {
+    command.mutable_transaction()->add_then()->mutable_append()->set_key(key);
+  });
+  const auto range_put = [&](const auto& fill) {
+    overwrite([&](wire::Command& command, const std::string& key) {
+      wire::RangePut& put = *command.mutable_range_transaction()->add_then()->mutable_put();
+      put.set_key(key);
+      fill(put);
+    });
+  };
+  for (const auto update : {wire::RangePut::INCREMENT, wire::RangePut::APPEND}) {
+    range_put([&](wire::RangePut& put) { put.set_update(update); });
+  }
+  range_put([](wire::RangePut& put) { put.set_keep_expiry(true); });
+  range_put([](wire::RangePut& put) { put.set_keep_lease(true); });
+  range_put([](wire::RangePut& put) { put.set_keep_value(true); });
+  script.Add([&](wire::Command& command) { command.mutable_close_session()->set_id(session); });
+}
+
+void RepeatedWritesOfOneKey(Script& script) {
+  for (const bool then_delete : {false, true}) {
+    script.Add([&](wire::Command& command) {
+      wire::Transaction& transaction = *command.mutable_transaction();
+      transaction.add_then()->mutable_put()->set_key("plain");
+      wire::Operation& second = *transaction.add_then();
+      then_delete ? second.mutable_delete_()->set_key("plain")
+                  : second.mutable_put()->set_key("plain");
+    });
+    script.Transact([&](wire::RangeTransaction& transaction) {
+      transaction.add_then()->mutable_put()->set_key("range");
+      wire::RangeOperation& second = *transaction.add_then();
+      then_delete ? second.mutable_delete_()->mutable_range()->set_first("range")
+                  : second.mutable_put()->set_key("range");
+    });
+  }
+}
+
+// Compares, sorts and filters by versions and creation indexes.
+void UseVersions(Script& script, const std::string& key) {
+  for (const std::uint64_t number : {0, 1, 2}) {
+    for (const bool by_version : {false, true}) {
+      script.Transact([&](wire::RangeTransaction& transaction) {
+        wire::RangeCompare& compare = *transaction.add_compare();
+        compare.mutable_range()->set_first(key);
+        by_version ? compare.set_version(number) : compare.set_create_index(number);
+      });
+    }
+  }
+  const auto read_all = [&](const auto& fill) {
+    script.Transact([&](wire::RangeTransaction& transaction) {
+      wire::RangeRead& read = *transaction.add_then()->mutable_read();
+      read.mutable_range()->set_last("");
+      fill(read);
+    });
+  };
+  read_all([](wire::RangeRead& read) { read.set_sort_by(wire::RangeRead::VERSION); });
+  read_all([](wire::RangeRead& read) { read.set_sort_by(wire::RangeRead::CREATE_INDEX); });
+  read_all([](wire::RangeRead& read) { read.set_max_create_index(3); });
+}
+
+void VersionsWithoutHistory(Script& script) {
+  const auto write_and_use = [&](std::initializer_list<const char*> keys) {
+    for (const char* key : keys) script.Put(key, "value");
+    for (const char* key : {"h/old", "h/new", "outside"}) UseVersions(script, key);
+  };
+  write_and_use({"h/old", "outside", "h/old"});
+  script.EnableHistory("h/");
+  write_and_use({"h/new", "h/new", "outside"});
+  write_and_use({"h/old"});
+  script.Add([](wire::Command& command) { command.mutable_change_history()->set_disable(true); });
+  write_and_use({});
+  script.EnableHistory("");
+  script.EnableHistory("h/");
+  write_and_use({});
+}
+
+void ExpiryAndLeaseIds(Script& script) {
+  constexpr std::uint64_t kFirstGeneratedId = std::uint64_t{1} << 62;
+  script.GrantLease(kFirstGeneratedId + script.next_index() + 1);
+  script.GrantLease(0);
+  script.UseSession(script.OpenSession());
+  script.Put("attached", "value", {.attach = true, .ttl_us = kScriptTtlUs});
+  script.UseSession(0);
+  script.PassTtl();
+  script.Add([](wire::Command& command) { command.mutable_expire(); });
+  script.Add([](wire::Command& command) { command.mutable_expire_leases()->add_id(1); });
+}
+
+// A failed comparison is the stored result of its idempotency key.
+void RepeatedIdempotencyKey(Script& script) {
+  for (int attempt = 0; attempt < 2; ++attempt) {
+    script.Add([](wire::Command& command) {
+      wire::RangeCompare& compare = *command.mutable_range_transaction()->add_compare();
+      compare.mutable_range()->set_first("key");
+      compare.set_count(1);
+      command.mutable_idempotency()->set_key("once");
+      command.mutable_idempotency()->set_max_bytes(1 << 20);
+      command.mutable_idempotency()->set_lifetime_us(kScriptTtlUs);
+    });
+    script.Put("key", "value");
+  }
+}
+
+// The first lease has a long value. Every other lease has an outdated row of one long value.
+void LongValuesInOneStep(Script& script) {
+  const std::string longest(wire::kMaxValueBytes, 'v');
+  for (std::uint64_t lease = 1; lease <= 70; ++lease) {
+    script.GrantLease(lease);
+    script.Put(lease == 1 ? "leased" : "outdated", lease == 1 ? longest : "", {.lease = lease});
+    script.Put("outdated", "");
+  }
+  script.Put("outdated", longest);
+  script.PassTtl();
+  script.Add([](wire::Command& command) { command.mutable_expire_leases(); });
+  for (int i = 0; i < 9; ++i) script.Put("long/" + std::to_string(i), longest);
+  script.Add([](wire::Command& command) { command.mutable_delete_range()->set_max_keys(100); });
+}
+
+// The results are too long for the session's own row. The oldest write arrives last.
+void FullSession(Script& script) {
+  const std::string value(100, 'v');
+  script.Put("key", value);
+  const raft::Index full = script.OpenSession();
+  const raft::Index other = script.OpenSession();
+  const auto write = [&](std::uint64_t seq) {
+    script.UseSession(full, seq);
+    script.Put("key", value, {.return_previous = true});
+    script.UseSession(0);
+  };
+  for (std::uint64_t seq = 2; seq <= wire::kMaxSessionPending + 1; ++seq) write(seq);
+  write(1);
+  script.Add([&](wire::Command& command) {
+    command.mutable_keep_session()->set_id(full);
+    command.mutable_keep_session()->add_received(2);
+  });
+  write(2);
+  script.PassTtl();
+  script.Add([&](wire::Command& command) {
+    for (const raft::Index id : {full, other}) command.mutable_end_sessions()->add_id(id);
+  });
+}
+
+void SessionsBeyondUsersShare(Script& script) {
+  EnforceAccess(script);
+  script.ActAs("alice");
+  for (std::size_t i = 0; i < wire::kMaxSessions * 4 / 5; ++i) script.OpenSession();
+}
+
+// No cluster lowers its version. Two checks repeat what another has ensured, unless it does.
+void FallingVersion(Script& script) {
+  script.Put("key", std::string(100'000, 'v'));
+  const auto increment = [](wire::Command& command) {
+    command.mutable_increment()->set_key("key");
+    command.set_allowance(1);
+    command.set_chain(1);
+    command.set_starts_chain(true);
+  };
+  script.Add(increment);
+  script.Configure(13);
+  script.Add(increment);
+}
+
+void FallingVersionOfNewCluster(Script& script) {
+  script.Configure(13);
+  script.EnableHistory("");
+}
+
+}  // namespace
+
+std::vector<NamedLog> ScriptedLogs(std::uint32_t version) {
+  struct Scenario {
+    const char* name;
+    void (*write)(Script&);
+    // A long log is written only for the last version before its rule, and for the first with it.
+    std::optional<std::uint32_t> rule_since{};
+  };
+  const Scenario scenarios[] = {{"roles", RemovedAndMissingRoles},
+                                {"other-users", OtherUsersSessionsAndLeases},
+                                {"attached-keys", WritesOfAttachedKeys},
+                                {"repeated-writes", RepeatedWritesOfOneKey},
+                                {"versions", VersionsWithoutHistory},
+                                {"expiry", ExpiryAndLeaseIds},
+                                {"idempotency", RepeatedIdempotencyKey},
+                                {"session-share", SessionsBeyondUsersShare, 8},
+                                {"long-values", LongValuesInOneStep, 12},
+                                {"session-end", FullSession, 12},
+                                {"full-session", FullSession, 20},
+                                {"falling", FallingVersion, 16},
+                                {"falling-new", FallingVersionOfNewCluster, 14}};
+  std::vector<NamedLog> logs;
+  for (const auto& [name, write, rule_since] : scenarios) {
+    if (rule_since && version != *rule_since && version + 1 != *rule_since) continue;
+    Script script(name, version);
+    write(script);
+    logs.push_back(script.Finish());
+  }
+  return logs;
+}
+
+}  // namespace quorate::property
