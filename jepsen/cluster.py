@@ -343,7 +343,8 @@ class Cluster:
         self.at_stop = []  # called, last first, before the nodes are killed
         # Of clients, on top of this process's own: which may have certificates for some other cluster.
         self.environment = self.operator = dict.fromkeys(CREDENTIALS.values(), "")  # `operator`: of those who change members
-        self.older = None  # the folder with an older release's programs, for tests that mix the two
+        self.older = None  # the folder with the previous release's programs, for tests that mix the two
+        self.turns = []  # see nemesis/_turns.py
         self.network = None
         try:
             self.network = net.make(network) if isinstance(network, str) else network

@@ -157,7 +157,7 @@ def common(parser, seconds=20, seeded=True):
     secured(parser)
     shape.add_options(parser, duration(0.2, 1, bare=False))
     parser.add_argument("--control", default="", help="run servers or clients with this injected bug (see list)")
-    parser.add_argument("--old", type=os.path.abspath, metavar="DIR", help="use the older release in DIR for -n upgrade or upgrade-trial, or on all nodes of everyday")
+    parser.add_argument("--old", type=os.path.abspath, metavar="DIR", help="use the previous release in DIR for -n upgrade or upgrade-trial, or on all nodes of everyday")
     parser.add_argument("--out", metavar="DIR", help="write results to this new directory (default: store/TIMESTAMP-NAME)")
     as_json(parser)
 

@@ -7,8 +7,8 @@ from harness.plan import Plan
 
 def environment(plan: Plan, cluster: Any) -> dict[str, str]:
     """Returns the workload's variables. Spares are listed too, because they may become members."""
-    # An older release may lack a route, a profile delays only the native port, and a scenario counts every request.
-    if plan.endpoints or plan.old or plan.profile or plan.scenario:
+    # A profile delays only the native port, and a scenario counts every request.
+    if plan.endpoints or plan.profile or plan.scenario:
         return {}
     ports = ",".join(f"{node.id}={node.http_endpoint}" for node in cluster.all_nodes)
     # A call through a stopped node must fail. Outside simulations, people and tests would take that for a symptom.

@@ -48,7 +48,7 @@ class Plan:
     database: Database | None = None             # another one than Quorate
     endpoints: str = ""                          # of a running cluster to test, instead of one of our own
     prefix: str | None = None                    # under which its random prefix lies; None: chosen from the user's grants
-    old: str | None = None                       # the folder with the programs of an older release, for `upgrade` and everyday
+    old: str | None = None                       # the folder with the programs of the previous release, for `upgrade` and everyday
     events: list = field(default_factory=list)   # instead of those that the seed would choose
     left_out: dict = field(default_factory=dict)  # nemesis: why this machine cannot do it
     interrupted: bool = False                    # by somebody, while it ran: further tests are not wanted
@@ -263,7 +263,7 @@ def check_scenario(plan):
     if plan.nemeses or plan.secure or plan.profile:
         raise HarnessError(f"{plan.workload} chooses its own conditions, and cannot be combined with faults, --secure or --profile", USAGE)
     if plan.old and not os.path.isfile(f"{plan.old}/quorated"):
-        raise HarnessError(f"--old needs a directory with the quorated of an older release, but {plan.old} has none", USAGE)
+        raise HarnessError(f"--old needs a directory with the quorated of the previous release, but {plan.old} has none", USAGE)
 
 
 def check_shape(plan):
@@ -360,8 +360,6 @@ def unsuitable(plan, names):
         reasons["renumber"] = PROXY_HIDES_ADDRESSES
     if plan.reads_locally:
         reasons |= {name: "strong-local reads rely on clock rates" for name in names if name in UNBOUNDED_CLOCKS}
-    if plan.kind.history_prefix and "upgrade" in names:
-        reasons["upgrade"] = f"{plan.workload} needs history, which rules out older releases"
     return reasons
 
 

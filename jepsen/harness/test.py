@@ -287,7 +287,7 @@ def _watch(plan, cluster, events, recording, tell, features, proof):
 
 def _prove(plan, proof, recording, runner, health, tell):
     """Ctrl-C ends the proof of service, and the history is judged all the same. The test cannot be valid then."""
-    if not proof or not proof.is_possible or plan.interrupted:
+    if not proof or plan.interrupted:
         return []
     tell("checking that the cluster still serves ...")
     rejected = rejections.unexplained(health.samples if health else [], runner.faults, plan.recovery)

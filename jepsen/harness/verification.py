@@ -71,7 +71,7 @@ def interpret(code: int, output: str, stderr: str) -> Result:
 
 def conclude(plan: Plan, cluster: Any, healed: bool = True) -> tuple[list[dict[str, Any]], list[str]]:
     """Returns (rows, notes) for results.json: a row, or a note that says why there is none. `healed`: every fault was undone."""
-    if why := _skip_reason(plan, cluster):
+    if why := _skip_reason(plan):
         return [], [f"verification was skipped: {why}"]
     # A known bug may have broken the nodes.
     required = not plan.control or plan.control in injected.HARMLESS
@@ -94,13 +94,11 @@ def _incomplete(result: Result, must_complete: bool) -> dict[str, Any]:
     return dict(outcome.row("verify", "unknown", detail, 0))
 
 
-def _skip_reason(plan: Plan, cluster: Any) -> str:
+def _skip_reason(plan: Plan) -> str:
     if plan.database:
         return "the database is not Quorate"
     if plan.endpoints:
         return "it would read the keys of other users"
     if plan.interrupted:
         return "the test was interrupted"
-    if any(node.binary.parent != BIN for node in cluster):
-        return "a member runs an older release"
     return ""

@@ -15,6 +15,7 @@ from cluster import Cluster, Node
 from failure_text import differing_replicas
 from nemesis import Divergence, Fault, Nemesis
 from nemesis._simulated_disk import SimulatedDisk
+from nemesis._turns import in_turn
 from net import CLIENTS, Condition, OK
 from net.profile import DEFAULT_ELECTION_TIMEOUT_MS
 from processes import BIN, spawn
@@ -122,8 +123,6 @@ class Story(Nemesis):
     def unavailable(cls, cluster: Cluster) -> str | None:
         if not simulated.ACTIVE:
             return "it needs --simulate"
-        if cluster.older:
-            return "it cannot be combined with --old"
         return None if len(cluster.nodes) - len(cluster.learners) >= 3 else "it needs 3 voters or more"
 
     @classmethod
@@ -165,12 +164,15 @@ class Story(Nemesis):
 
     def _play(self) -> Steps:
         while True:
-            if (yield from self.members_agree()) and (leader := self.cluster.nodes.get(self.cluster.leader_id())):
-                followers = [node for node in self.voters if node is not leader]
-                self.fault.missed = False
-                yield from self.scene(leader, self.random.sample(followers, len(followers)))
-                yield from self._repair()
+            yield from in_turn(self.cluster, self._play_scene())
             yield STATUS_POLL
+
+    def _play_scene(self) -> Steps:
+        if (yield from self.members_agree()) and (leader := self.cluster.nodes.get(self.cluster.leader_id())):
+            followers = [node for node in self.voters if node is not leader]
+            self.fault.missed = False
+            yield from self.scene(leader, self.random.sample(followers, len(followers)))
+            yield from self._repair()
 
     def _repair(self) -> Steps:
         self.network.heal()

@@ -17,8 +17,6 @@ class _FailedReads(Nemesis):
 
     @classmethod
     def unavailable(cls, cluster: Cluster) -> str | None:
-        if cluster.older:
-            return "it cannot be combined with --old"
         if cls.needs_copies and len(cluster.nodes) - len(cluster.learners) < 3:
             return "it needs 3 voters or more"
         return _hook.unavailable()

@@ -8,19 +8,14 @@ from collections.abc import Generator, Iterable
 from cluster import Cluster, Node, free_ports
 from nemesis import Fault, Intrusion, Nemesis, NemesisError
 from nemesis._strangers import Strangers, copy_volume, listen_at, member_list, use_small_segments
+from nemesis._turns import in_turn
 from nemesis.members import CliNemesis
 
 Steps = Generator[float, None, None]  # yields the seconds to wait
 PROXY_HIDES_ADDRESSES = "the proxy's routes hide the members' addresses: use --network virtual or namespaces"
 
 
-class _Mistake(Nemesis):
-    @classmethod
-    def unavailable(cls, cluster: Cluster) -> str | None:
-        return "older releases do not survive it" if cluster.older else None
-
-
-class _Copy(_Mistake):
+class _Copy(Nemesis):
     """The fault names no nodes, so the checkers allow no loss of availability. The copies may exit."""
 
     of = "copies"  # overlaps with all other kinds, so that an original may be down, restarting or cut off
@@ -78,7 +73,7 @@ class CopyAll(_Copy):
         return list(self.some(len(self.cluster.nodes)))
 
 
-class ForeignNode(_Mistake, CliNemesis):
+class ForeignNode(CliNemesis):
     """Only the peer address changes hands, because a new client cannot know which cluster it should find at an endpoint."""
 
     name = "foreign-node"
@@ -93,7 +88,7 @@ class ForeignNode(_Mistake, CliNemesis):
         self.member = self.victim()
         self.ends_at = time.monotonic() + self.seconds
         self.fault = Fault([], "another cluster with the same name and --cluster bootstraps", missed=True)
-        self.work = self.procedure(self.member)
+        self.work = in_turn(self.cluster, self.procedure(self.member))
         self.strangers = Strangers(self.cluster, "foreign")
         self.foreign = self.strangers.nodes
         return self.fault
@@ -160,7 +155,7 @@ class ForeignNode(_Mistake, CliNemesis):
                 raise NemesisError(f"a node of the other cluster exited with {node.exits[0]}: see {node.log_path.name}")
 
 
-class Renumber(_Mistake, CliNemesis):
+class Renumber(CliNemesis):
     name = "renumber"
     help = (
         "all members restart at new peer addresses with an edited --cluster, one joins again, and `member move` follows"

@@ -16,8 +16,6 @@ class BlockClientPorts(Nemesis):
     def unavailable(cls, cluster: Cluster) -> str | None:
         if cluster.network is None:
             return "it needs a cluster with network="
-        if cluster.older:
-            return "older releases forward requests to the leader's client port"
         return None if len(cluster.nodes) > 1 else "it needs 2 nodes or more"
 
     @classmethod

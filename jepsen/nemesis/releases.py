@@ -1,15 +1,27 @@
-"""A nemesis for rolling upgrades and downgrades, which mixes an older release with this one."""
+"""A nemesis for rolling upgrades and downgrades, which mixes the previous release with this one."""
 
 import signal
+from collections.abc import Generator
 from pathlib import Path
-from typing import Iterator
 
 from cluster import Cluster, Node
 from nemesis import Fault, Nemesis, NemesisError
+from nemesis._turns import in_turn
 from processes import BIN
 
+Steps = Generator[float, None, None]  # yields the seconds to wait, during which other faults continue
+
 HOLD = "QUORATE_HOLD_FEATURE_VERSION"
-LAST_REVERSIBLE_VERSION = 15  # Later feature versions change ordinary commands, so no workload could be rolled back.
+POLL = 0.05  # seconds
+
+
+def start_with(node: Node, binary: Path, hold: int | None) -> None:
+    node.kill()  # another fault may have restarted it meanwhile
+    node.binary = binary
+    node.environment = {name: value for name, value in node.environment.items() if name != HOLD}
+    if hold:
+        node.environment[HOLD] = str(hold)
+    node.start()
 
 
 class Upgrade(Nemesis):
@@ -17,9 +29,7 @@ class Upgrade(Nemesis):
     opens its data. A node that fails at this exits, which the runner reports."""
 
     name = "upgrade"
-    help = (
-        "for the whole test, 60 s at least: nodes of an older release (--old) are upgraded one by one, and rolled back"
-    )
+    help = "for the whole test, 60 s at least: nodes of the previous release (--old) are upgraded one by one, and rolled back"
     always = True
     DOWNTIME = 1.5  # seconds, enough that the node needs a snapshot under small-logs
     SETTLE_TIME = 1.0  # seconds with all nodes up before the next restart
@@ -28,7 +38,7 @@ class Upgrade(Nemesis):
     def unavailable(cls, cluster: Cluster) -> str | None:
         if cluster.older and (cluster.older / "quorated").is_file():
             return None
-        return "it needs --old DIR, the directory with the quorated binary of an older release"
+        return "it needs --old DIR, the directory with the quorated binary of the previous release"
 
     @classmethod
     def prepare(cls, cluster: Cluster) -> None:
@@ -47,26 +57,27 @@ class Upgrade(Nemesis):
     def step(self) -> float | None:
         return next(self.restarts, None)
 
-    def rolling_restart(self) -> Iterator[float]:
-        """Yields instead of blocking, so that other faults continue."""
+    def rolling_restart(self) -> Steps:
+        while not (version := max(node.says("feature_version") or 0 for node in self.cluster)):
+            yield POLL
         while self.pending:
-            node, programs = self.pending[0]
-            node.signal(signal.SIGTERM)
-            self.stopping = node
-            while node.running:
-                yield 0.05
-            self.stopping = None
-            yield self.DOWNTIME
-            node.kill()  # another fault may have restarted it meanwhile
-            node.binary = programs / "quorated"
-            node.environment = {**node.environment, HOLD: str(LAST_REVERSIBLE_VERSION)}
-            node.start()
-            while not node.ready():
-                yield 0.05
+            yield from in_turn(self.cluster, self.exchange(*self.pending[0], version))
             self.pending.pop(0)
             yield self.SETTLE_TIME
 
+    def exchange(self, node: Node, programs: Path, hold: int) -> Steps:
+        self.stopping, process = node, node.process
+        node.signal(signal.SIGTERM)
+        while process.poll() is None:
+            yield POLL
+        self.stopping = None
+        yield self.DOWNTIME
+        start_with(node, programs / "quorated", hold)
+        while not node.ready():
+            yield POLL
+
     def end(self) -> None:
+        self.restarts.close()
         if self.stopping:
             self.stopping.kill()
         for node in self.cluster:

@@ -3,21 +3,21 @@
 import signal
 import time
 from pathlib import Path
-from typing import Any, Callable, Iterator
+from typing import Any, Callable
 
 from cluster import Cluster, Node
 from nemesis import Fault, Nemesis, NemesisError
-from nemesis.releases import HOLD, Upgrade
+from nemesis._turns import in_turn
+from nemesis.releases import Steps, Upgrade, start_with
 from processes import BIN
 from wire import Connection, NotSent
 
-Steps = Iterator[float]  # the seconds to wait, during which other faults continue
 Status = dict[str, Any]
 
 POLL = 0.15  # seconds
 PATIENCE = 90  # seconds for any one condition
 TRIAL = 2.0  # seconds that each phase lasts after its restarts, at least
-FINAL_TRIAL = 8.0  # the same for the last phase, in which the clients begin to use new features
+FINAL_TRIAL = 8.0  # the same for the last phase, which has the new release's feature version
 ENTRIES = 100  # that every node must apply meanwhile
 
 
@@ -25,7 +25,7 @@ class UpgradeTrial(Nemesis):
     """Fails unless every phase has run with its binary, hold and feature version, with writes, and with a network fault."""
 
     name = "upgrade-trial"
-    help = "an older release (--old) is upgraded with a hold, rolled back, upgraded again and released, which ends the test"
+    help = "the previous release (--old) is upgraded with a hold, rolled back, upgraded again and released, which ends the test"
     always = True
     ends_test = True
 
@@ -49,6 +49,7 @@ class UpgradeTrial(Nemesis):
         return next(self._steps, None)
 
     def end(self) -> None:
+        self._steps.close()
         for node in self.cluster:
             if not node.running:
                 node.start()
@@ -69,7 +70,6 @@ class UpgradeTrial(Nemesis):
             yield from self._restart_each(binary, hold)
             yield from self._try_out(binary, hold, held, TRIAL)
         self._phase = "release"
-        self.cluster.serve_etcd()  # the older release may not have the port
         yield from self._restart_each(new, None)
         yield from self._await("the new release's feature version", self._has_newest_version)
         yield from self._try_out(new, None, self._statuses[0]["feature_version"], FINAL_TRIAL)
@@ -78,16 +78,14 @@ class UpgradeTrial(Nemesis):
     def _restart_each(self, binary: Path, hold: int | None) -> Steps:
         self._broke_links = False
         for node in self.some(len(self.cluster.nodes)):
-            process = node.process
-            node.signal(self.random.choice((signal.SIGTERM, signal.SIGTERM, signal.SIGKILL)))
-            yield from self._await(f"node {node.id} to stop", lambda: process.poll() is not None)
-            node.kill()  # another fault may have restarted it meanwhile
-            node.binary = binary
-            node.environment = {name: value for name, value in node.environment.items() if name != HOLD}
-            if hold:
-                node.environment[HOLD] = str(hold)
-            node.start()
-            yield from self._await(f"node {node.id} to be ready", node.ready)
+            yield from in_turn(self.cluster, self._restart(node, binary, hold))
+
+    def _restart(self, node: Node, binary: Path, hold: int | None) -> Steps:
+        process = node.process
+        node.signal(self.random.choice((signal.SIGTERM, signal.SIGTERM, signal.SIGKILL)))
+        yield from self._await(f"node {node.id} to stop", lambda: process.poll() is not None)
+        start_with(node, binary, hold)
+        yield from self._await(f"node {node.id} to be ready", node.ready)
 
     def _try_out(self, binary: Path, hold: int | None, version: int, seconds: float) -> Steps:
         """A feature version never falls, so the check at the end covers the whole phase."""

@@ -101,7 +101,7 @@ class Placement:
         return sorted(self.round_trip_ms(region, node) for node in range(1, self.voters + 1))[self.voters // 2]
 
     def environment(self, node: int) -> dict[str, str]:
-        """The node's settings. They are variables because older releases would reject the flags."""
+        """The node's settings."""
         region = self.region_of(node)
         settings = {"QUORATE_ZONE": region}
         if self.prefer_first_region and region == self.profile.regions[0]:

@@ -126,8 +126,6 @@ CAUSES = {
     "read-back": "The final reads were not served",
 }
 RANKS = {cause: rank for rank, cause in enumerate(CAUSES)}
-# Results of earlier releases call these lost writes, which their evidence does not prove.
-RENAMED = {("refusals", "lost-write"): "future-token", ("certificates", "lost-write"): "log-diverged"}
 
 
 def objects(results: Json, name: str) -> list[Json]:
@@ -138,7 +136,7 @@ def objects(results: Json, name: str) -> list[Json]:
 
 def cause_of(checker: str, cause: str) -> str:
     """The cause if CAUSES lists it, and otherwise the checker."""
-    return RENAMED.get((checker, cause)) or (cause if cause in CAUSES else checker)
+    return cause if cause in CAUSES else checker
 
 
 def headline(cause: str) -> str:

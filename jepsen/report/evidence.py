@@ -16,7 +16,7 @@ from report.history import MAX_LINE, as_text, count, is_answer, was_injected
 
 ENOUGH_WRITES = 100  # so many give the checkers something to compare, however many others failed
 NOT_WRITES = ("read", "watch", "follow", "observe", "use")
-# For the lab and for earlier releases, whose histories have no `crash` lines.
+# For histories such as the lab's, which have no `crash` lines.
 CRASH_OF_FAULT = {
     **dict.fromkeys(
         ("kill-one", "kill-leader", "kill-minority", "kill-all", "kill-staggered", "kill-returning", "down"), "kill"

@@ -295,8 +295,7 @@ class _Reader:
 
 def was_injected(fault):
     """False for a fault line that only explains an outage: a nemesis that injected nothing, or a stall of the machine."""
-    missed = fault.get("missed", str(fault.get("detail")).startswith("did not start: "))  # the mark of earlier releases
-    return not missed and fault["fault"] != STALL
+    return not fault.get("missed") and fault["fault"] != STALL
 
 
 def is_answer(error):

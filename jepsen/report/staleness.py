@@ -84,9 +84,8 @@ def by_level(history, measured, results):
             row["apart"].setdefault(why, []).append(real)
         else:
             row["pairs"].append((promised, real))
-    mixed = found["strong-local"]["reads"] > 0  # earlier releases sampled these reads as strong
     for level, row in found.items():
-        pairs = row.pop("pairs") or ([] if row["apart"] or mixed else _sampled_pairs(results, level))
+        pairs = row.pop("pairs") or ([] if row["apart"] else _sampled_pairs(results, level))
         row["promised"], row["measured"] = sorted(age for age, _ in pairs), sorted(real for _, real in pairs)
         row["broken"] = sum(real > age for age, real in pairs)
         row["apart"] = {why: sorted(ages) for why, ages in sorted(row["apart"].items())}

@@ -31,7 +31,7 @@ def message(kind, revision, **fields):
 
 def worker_with(*replies, reported=None, node=1):
     """Returns a worker whose calls receive these revisions or errors."""
-    driver = mock.MagicMock(plan=SimpleNamespace(control="", seed=1, read="strong", nemeses=[], old=""))
+    driver = mock.MagicMock(plan=SimpleNamespace(control="", seed=1, read="strong", nemeses=[]))
     worker = Worker(driver, [SimpleNamespace(id=node)], None, reported or Reported(), "test")
     worker.connect = worker.gateway = mock.Mock()
     worker.connect().start().result.side_effect = [

@@ -46,12 +46,10 @@ class Everyday(SimulationTest):
             _, [result] = self.harness(f"test -w everyday --simulate --seed {seed} --time 9", VALID)
             self.assertIn("paced", {row["name"] for row in result["checkers"] if row["checked"]})
 
-    def test_a_comparison_of_releases_charges_nothing(self):
-        out, [result] = self.harness(f"test -w everyday --simulate --seed 19 --time 9 --old {BIN}", VALID)
-        self.assertNotIn("paced", {row["name"] for row in result["checkers"]})
-        journal = [json.loads(line) for line in (out / "everyday.jsonl").read_text().splitlines()]
-        times = [entry["at"] - entry["invoked"] for entry in journal if entry.get("call") == "count"]
-        self.assertLess(min(times), 1e6 * of_seed(19).counts.seconds_each)
+    def test_the_previous_release_is_charged_for_its_counts_too(self):
+        """This build stands for it."""
+        _, [result] = self.harness(f"test -w everyday --simulate --seed 19 --time 9 --old {BIN}", VALID)
+        self.assertIn("paced", {row["name"] for row in result["checkers"] if row["checked"]})
 
     def test_a_search_adds_no_faults(self):
         _, results = self.harness("search -w everyday --seeds 7..8 --time 6", VALID)

@@ -29,13 +29,6 @@ class Journal:
     def __init__(self, now_us: Callable[[], int]) -> None:
         self.now_us = now_us
         self.acknowledged = 0  # the highest index of an answered write
-        self.feature_version = 0  # the highest seen so far
-        self.has_history = False  # every member knows history, range transactions and leases
-        self.has_range_updates = False  # every member also knows updates in range transactions, and keep_ttl
-        self.has_etcd_access = False  # and range grants, bcrypt hashes and etcd's names
-        self.has_backup_records = False
-        self.has_global_prefixes = False
-        self.has_mixed_writes = False  # reports of received results, and the basis of a change of users
         self.abandoned = threading.Event()
         self._entries: list[Json] = []
         self._lock = threading.Lock()
@@ -175,11 +168,6 @@ class Caller:
                 raise Abandoned
             time.sleep(RETRY_PAUSE)
         return entry["index"]
-
-    def feature_version(self) -> int:
-        """The version in effect, or 0 if the node that was asked does not answer."""
-        reply = self.call_once(self.chance.choice(self.nodes), (wire.STATUS, messages.header(1000), b""))
-        return messages.SCHEMA.decode("NodeStatus", reply.value).feature_version if reply and reply.ok else 0
 
     def past_index(self) -> int:
         """A committed index, at times one that is no longer retained."""

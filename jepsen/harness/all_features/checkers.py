@@ -180,17 +180,23 @@ def _conditional_changes(writes: list[Json]) -> Iterator[str]:
             yield f"index {write['index']}: expected {' or '.join(sorted(expected))}, got {code}, for {json.dumps(command)}"
 
 
-def _expected_groups(read: Json, keys: Iterable[str], model: Model) -> dict[str, str]:
-    """The group of each key that a listing showed as a part of one. Older nodes ignore the separator, and show the keys."""
+def _group_of(read: Json, key: str) -> str:
+    """Empty unless the read is a listing and the key contains its separator."""
     if "separator" not in read:
-        return {}
-    groups = {}
-    for key in keys:
-        segment, separator, _ = key.removeprefix(read["first"]).partition(read["separator"])
-        group = read["first"] + segment + separator
-        if separator and read["items"].get(group) == ["", 0, False] and model.get(key, read["index"]):
-            groups[key] = group
-    return groups
+        return ""
+    segment, separator, _ = key.removeprefix(read["first"]).partition(read["separator"])
+    return f"{read['first']}{segment}{separator}" if separator else ""
+
+
+def _expected_groups(read: Json, keys: Iterable[str], model: Model) -> dict[str, str]:
+    """The group of each key that a listing showed as a part of one."""
+    return {
+        key: group
+        for key in keys
+        if (group := _group_of(read, key))
+        and read["items"].get(group) == ["", 0, False]
+        and model.get(key, read["index"])
+    }
 
 
 def _states(reads: list[Json], model: Model) -> Iterator[str]:
@@ -200,6 +206,9 @@ def _states(reads: list[Json], model: Model) -> Iterator[str]:
             yield f"{where} served a strong read after index {read['after']} had been acknowledged"
         asked = read["keys"] if "keys" in read else model.keys(read["first"], read["last"])
         groups = _expected_groups(read, asked, model)
+        for key in read["items"]:
+            if _group_of(read, key) and key not in groups.values():
+                yield f"{where} listed {key}, which is not the group of any key"
         for key in sorted({*asked, *read["items"]} - {*groups, *groups.values()}):
             record, shown = model.get(key, read["index"]), read["items"].get(key)
             latest = model.get(key, max(read["index"], read["after"])) if "keys_current" in read else record

@@ -11,9 +11,6 @@ from harness.all_features.messages import DATA, END, EXPIRING, Json, LARGE, LOCK
 
 LONGEST_SESSION_US = 3_600_000_000
 SHORTEST_SESSION_US = 1_000_000
-HIGHEST_SEQ_VERSION = 8  # the feature version from which a seq may be 2**64 - 1
-GUARD_VERSION = 9  # the feature version from which guard keys count
-IDEMPOTENCY_VERSION = 17
 TEXT_KEYS = [f"{DATA}{group}/{number:02}" for group in ("a", "long-" + "p" * 80) for number in range(12)]
 NUMBER_KEYS = [f"{DATA}n/{number}" for number in range(6)]
 DATA_KEYS = sorted(TEXT_KEYS + NUMBER_KEYS)
@@ -163,8 +160,6 @@ class Writer:
 
     def _idempotent(self) -> None:
         """A write without a session, which is repeated after another one. At times its first attempt is deferred."""
-        if self.caller.journal.feature_version < IDEMPOTENCY_VERSION:
-            return
         command = self._operation(("put", "delete", "cas", "increment", "append"))
         if self.chance.random() < 0.2:
             large, command = over_allowance(
@@ -178,8 +173,6 @@ class Writer:
 
     def _report(self) -> None:
         """Reports a long result as received. The next call repeats that write, so that faults can occur in between."""
-        if not self.caller.journal.has_mixed_writes:
-            return
         if earlier := self._reported:
             self.caller.write({**earlier["command"], "reported": True}, earlier["session"], earlier["seq"])
             self.caller.write({"kind": "close", "id": earlier["session"]})
@@ -192,8 +185,6 @@ class Writer:
 
     def _late_copy(self) -> None:
         """A copy of a write arrives after its successor has acknowledged it, and must not restore the older value."""
-        if not self.caller.journal.has_mixed_writes:
-            return
         key = self.chance.choice(TEXT_KEYS)
         first, second = (self.send({"kind": "put", "key": key, "value": self._value()})[0] for _ in range(2))
         if first["answer"]["code"] == second["answer"]["code"] == "OK":
@@ -205,8 +196,6 @@ class Writer:
         self.send({"kind": "put", "key": key, "value": self._value(self.chance.choice((70, 3000)))})
         session = self.caller.open_session(LONGEST_SESSION_US)
         seq = self.chance.choice((1, 2**63, 2**64 - 2, 2**64 - 1, 2**64 - 1))
-        if self.caller.journal.feature_version < HIGHEST_SEQ_VERSION:
-            seq = min(seq, 2**64 - 2)
         command = {"kind": "put", "key": key, "value": self._value(), "previous": True}
         for _ in range(2):
             self.caller.write(command, session, seq)
@@ -232,10 +221,9 @@ class Reader:
         self.caller.read(
             chance.choice(self.caller.nodes), chance.choice(LEVELS), chance.choices(wanted, (48, 47, 1, 4))[0]
         )
-        if self.caller.journal.has_global_prefixes:
-            key = chance.choice(GLOBAL_KEYS)
-            wanted = [{"keys": [key]}, {"first": key, "last": key + "~"}]
-            self.caller.read(chance.choice(self.caller.nodes), wire.STRONG_LOCAL, chance.choice(wanted))
+        key = chance.choice(GLOBAL_KEYS)
+        wanted = [{"keys": [key]}, {"first": key, "last": key + "~"}]
+        self.caller.read(chance.choice(self.caller.nodes), wire.STRONG_LOCAL, chance.choice(wanted))
 
 
 class Watcher:
@@ -284,10 +272,9 @@ class Locker:
         self.caller.write(
             {"kind": "cas", "key": key, "value": str(session), "mod_index": 0, "attach": True}, session, 1
         )
-        if self.caller.feature_version() >= GUARD_VERSION:
-            work = {"kind": "put", "key": f"{LOCKS}work", "value": str(session), "ttl_us": 100_000, "guard": key}
-            release = {"kind": "delete", "key": key, "guard": key}
-            self.caller.write_all([work, release, work] if chance.random() < 0.3 else [work], session, 2)
+        work = {"kind": "put", "key": f"{LOCKS}work", "value": str(session), "ttl_us": 100_000, "guard": key}
+        release = {"kind": "delete", "key": key, "guard": key}
+        self.caller.write_all([work, release, work] if chance.random() < 0.3 else [work], session, 2)
         time.sleep(chance.uniform(0, 0.2))
         if ending == "revoke":
             self._administrator.write({"kind": "revoke", "id": session})
@@ -320,13 +307,12 @@ class Administrator:
 
     def step(self) -> None:
         chance = self.caller.chance
-        if self.caller.journal.has_global_prefixes:
-            change = {
-                chance.choice(("add", "add", "remove")): chance.choice(GLOBAL_PREFIXES),
-                "wait_us": GLOBAL_WAIT_US,
-            }
-            self.caller.write({"kind": "change_global", "fields": change})
-        if self.caller.journal.has_mixed_writes and chance.random() < 0.5:
+        change = {
+            chance.choice(("add", "add", "remove")): chance.choice(GLOBAL_PREFIXES),
+            "wait_us": GLOBAL_WAIT_US,
+        }
+        self.caller.write({"kind": "change_global", "fields": change})
+        if chance.random() < 0.5:
             self._raise_quota()
         action = chance.choice(("set_user", "revoke", "verify", "compare", "compare", "snapshot"))
         if action == "set_user":
@@ -334,7 +320,7 @@ class Administrator:
                 {
                     "kind": action,
                     "name": f"spare{chance.randrange(3)}",
-                    "like_etcd": self.caller.journal.has_etcd_access and chance.random() < 0.5,
+                    "like_etcd": chance.random() < 0.5,
                     "requests_per_second": chance.choice((0, 1, 2**32 - 1)),
                 }
             )
@@ -344,12 +330,11 @@ class Administrator:
             self.caller.write({"kind": action, "first": chance.choice(("", "k" + DATA, "r"))})
         elif action == "snapshot":
             self.caller.call_once(chance.choice(self.caller.nodes), (wire.SNAPSHOT, messages.header(1000), b""))
-            if self.caller.journal.has_backup_records:
-                for fields in (
-                    {"current_at_us": chance.choice((1, 2**64 - 1))},
-                    {"max_age_us": chance.choice((0, 10**12))},
-                ):
-                    self.caller.write({"kind": "update_backups", "fields": fields})
+            for fields in (
+                {"current_at_us": chance.choice((1, 2**64 - 1))},
+                {"max_age_us": chance.choice((0, 10**12))},
+            ):
+                self.caller.write({"kind": "update_backups", "fields": fields})
         else:
             result = verification.run_once(self._cluster, wait=2)
             self.caller.journal.add({"f": "verify", "verdict": result.verdict, "detail": result.detail})

@@ -23,14 +23,13 @@ class Historian(Writer):
         self._enabled = False
 
     def step(self) -> None:
-        """In older releases, disabling history has an effect on versions that the model does not describe."""
         action = self.chance.choices(("nothing", "compact", "enable", "disable"), (60, 20, 15, 5))[0]
         if action == "enable" or not self._enabled:
             self._enabled = True
             self.send(
                 {"kind": "change_history", "enable": True, "retention_us": self.chance.choice((1, 1, 2)) * RETENTION_US}
             )
-        elif action == "disable" and self.caller.journal.has_range_updates:
+        elif action == "disable":
             self._enabled = False
             self.send({"kind": "change_history", "enable": False})
         elif action == "compact":
@@ -45,7 +44,7 @@ class RangeWriter(Writer):
         kind = chance.choices(
             ("range_transaction", "attach", "grant_lease", "keep_lease", "revoke_lease"), (60, 18, 12, 5, 5)
         )[0]
-        if self._uses_range_updates(0.1):
+        if self.chance.random() < 0.1:
             self._replace_keeping_ttl()
         elif kind == "range_transaction":
             spans = [DATA_KEYS[at : at + 3] for at in range(chance.randrange(3), len(DATA_KEYS), 3)]
@@ -55,9 +54,6 @@ class RangeWriter(Writer):
             self.send({**self._operation(("put", "put", "cas")), "ttl_us": 0, "lease": lease})
         else:
             self.send({"kind": kind, "lease": lease, "ttl_us": LONG_TTL_US})
-
-    def _uses_range_updates(self, share: float) -> bool:
-        return self.caller.journal.has_range_updates and self.chance.random() < share
 
     def _replace_keeping_ttl(self) -> None:
         """The touch changes the TTL, but not the revision that the compare-and-set expects."""
@@ -87,7 +83,7 @@ class RangeWriter(Writer):
         return {"first": keys[first]} | ({"last": last} if self.chance.random() < 0.7 else {})
 
     def _range_comparison(self, past: int) -> Json:
-        if self._uses_range_updates(0.25):
+        if self.chance.random() < 0.25:
             return self._number_or_absent()
         operands: dict[str, tuple[Any, ...]] = {
             "mod_index": (0, past),
@@ -116,7 +112,7 @@ class RangeWriter(Writer):
 
     def _range_operation(self, spans: Iterator[list[str]], past: int, depth: int) -> Json:
         chance = self.chance
-        if self._uses_range_updates(0.3):
+        if self.chance.random() < 0.3:
             update = self._operation(messages.UPDATES)
             key = update.pop("key")
             return {**update, "first": key, "previous": chance.random() < 0.5}
@@ -135,7 +131,7 @@ class RangeWriter(Writer):
             {"value": value, "lease": chance.choice(SHARED_LEASES)},
             {"keep": "value"},
         ]
-        if self._uses_range_updates(0.3):
+        if self.chance.random() < 0.3:
             forms[0]["keep_expiry"] = True
         return {
             "kind": kind,

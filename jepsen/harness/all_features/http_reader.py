@@ -37,8 +37,6 @@ class HttpReader:
             chance.choice(LEVELS),
             chance.choice(DATA_KEYS + EXPIRING_KEYS),
         )
-        if level == "as-of" and not journal.has_history:
-            return
         entry: messages.Json = {
             "f": "read",
             "via": "http",

@@ -66,7 +66,7 @@ def attempts(node: int) -> dict[str, Request]:
 
 
 def history_attempts(index: int) -> dict[str, Request]:
-    """The requests that older releases do not know. `index` is a recent one."""
+    """Range transactions, and the requests for history, leases, backup records and global prefixes. `index` is a recent one."""
     key, level = DATA + "intruder", wire.Freshness(on_unmet="serve")
     commands: list[messages.Json] = [
         {
@@ -125,7 +125,7 @@ class Intruder:
             pass
 
     def _round(self) -> None:
-        requests = self._attempts | (history_attempts(self._journal.acknowledged) if self._journal.has_history else {})
+        requests = self._attempts | history_attempts(self._journal.acknowledged)
         for name, reply in zip(requests, self._connections.call(self._node, list(requests.values()))):
             self._codes[reply.code.name] += 1
             if reply.ok and name not in self._succeeded:

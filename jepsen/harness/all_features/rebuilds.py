@@ -5,7 +5,7 @@ import os
 
 from cluster import Node
 
-SET_ASIDE = ("corrupt database set aside", "the database was damaged")  # Older releases log the second text.
+SET_ASIDE = "corrupt database set aside"
 REPLACED = "replaced the corrupt database"
 FINDINGS = ("found corruption in the database", "a read error did not recur")
 AWAITS_SNAPSHOT = "another member's snapshot"
@@ -18,7 +18,7 @@ def count_rebuilds(log: str) -> int:
     """Until its snapshot has arrived, a node reports the same discarded database at every start."""
     count, waits = 0, False
     for line in log.splitlines():
-        if any(text in line for text in SET_ASIDE):
+        if SET_ASIDE in line:
             count += not waits
             waits = AWAITS_SNAPSHOT in line
         elif any(text in line for text in INSTALLED):

@@ -1,6 +1,5 @@
 """One run of the workload: users, the clients' threads, and the restart of every node at the end."""
 
-import functools
 import json
 import os
 import signal
@@ -28,22 +27,15 @@ START_DELAY = 0.5  # seconds; no write must cause a flush before the first crash
 STEPS_SHARE = 0.03  # of --rate: scenarios per second of each client
 WRITERS, READERS, WATCHERS, LOCKERS = 3, 2, 1, 2
 FLUSH = (wire.SNAPSHOT, messages.header(3000), b"")
-HISTORY_VERSION = 11  # the feature version of history, range transactions and leases
-RANGE_UPDATES_VERSION = 13
-ETCD_ACCESS_VERSION = 14
-BACKUP_RECORDS_VERSION = 15
-GLOBAL_VERSION = 18
-MIXED_WRITES_VERSION = 20
 
 
 def prepare(plan: Plan, cluster: Cluster) -> list[str]:
     """Before the nodes start. Returns notes for the results."""
     cluster.certify("--clients", f"writer,locker,{INTRUDER}")
-    if not plan.old:  # an older release may not have the port
-        cluster.serve_etcd()
+    cluster.serve_etcd()
     notes: list[str] = []
     for node in cluster:
-        flags = settings.storage_flags(plan.seed, node.id, settings.OLD_MIN_MEMTABLE if plan.old else 0)
+        flags = settings.storage_flags(plan.seed, node.id)
         node.flags += [*flags, "--http-api"]
         notes.append(Setting(f"node {node.id} runs with {' '.join(flags)}"))
     return notes
@@ -54,7 +46,6 @@ class Run:
 
     def __init__(self, plan: Plan, cluster: Cluster, recording: Recording) -> None:
         self._plan, self._cluster, self._recording = plan, cluster, recording
-        self._rolls_back = "upgrade" in plan.nemeses  # even after the feature version has risen
         self._certs = cluster.directory / "certs"
         self._journal = Journal(recording.now_us)
         self._stop, self._stop_intruders = threading.Event(), threading.Event()
@@ -87,12 +78,6 @@ class Run:
                 TIMEOUT,
                 f"node {node.id} does not enforce permissions",
             )
-            if self._plan.old:  # before 0.2.0, a restarted node enforced only the permissions that it had flushed
-                wait_until(
-                    lambda: (reply := operator.call_once(node, FLUSH)) and reply.ok,
-                    TIMEOUT,
-                    f"node {node.id} does not flush",
-                )
         leader = self._cluster.leader()
         with wire.Connection(leader.address, TIMEOUT, tls=leader.tls) as connection:
             self._cluster_id = connection.cluster_id
@@ -110,13 +95,9 @@ class Run:
         self._callers.append(Caller(user, self._certs, list(self._cluster), self._journal, seed))
         return self._callers[-1]
 
-    def _start_recipes(self) -> None:
+    def start(self) -> None:
         for workload in recipes.WORKLOADS:
             self._recipes.append(recipes.RecipeRun(workload, self._plan, self._cluster, self._recording))
-
-    def start(self) -> None:
-        if not self._plan.old or self._rolls_back:
-            self._start_recipes()
         pause = 1 / (self._plan.rate * STEPS_SHARE)
         steps = [writer.step for writer in self._writers]
         steps += [clients.Reader(self._caller("writer")).step for _ in range(READERS)]
@@ -127,7 +108,6 @@ class Run:
         self._threads.append(
             self._thread(self._repeat, clients.Administrator(self._caller("operator"), self._cluster).step, 1.5)
         )
-        self._threads.append(self._thread(self._await_features, self._caller("operator")))
         for step, step_pause in (
             (history_clients.Historian(self._caller("operator")).step, 0.5),
             (history_clients.RangeWriter(self._caller("writer")).step, pause),
@@ -136,7 +116,7 @@ class Run:
             (EtcdReader(self._caller("operator"), tls_context(self._certs, "operator")).snapshot, 1.0),
             (history_clients.PastReader(self._caller("writer")).step, pause),
         ):
-            self._threads.append(self._thread(self._repeat, functools.partial(self._if_history, step), step_pause))
+            self._threads.append(self._thread(self._repeat, step, step_pause))
         self._intruder_threads = [self._thread(intruder.run, self._stop_intruders) for intruder in self._intruders]
 
     def _thread(self, work: Callable[..., None], *arguments: object) -> threading.Thread:
@@ -155,24 +135,6 @@ class Run:
     def _repeat(self, step: Callable[[], None], pause: float) -> None:
         self._stop.wait(START_DELAY)
         while not self._stop.wait(pause):
-            step()
-
-    def _await_features(self, caller: Caller) -> None:
-        """It lasts for the whole run if a member runs an older release. Range updates would prevent a rollback to it."""
-        while not self._journal.has_mixed_writes and not self._stop.wait(0.2):
-            version = caller.feature_version()
-            self._journal.feature_version = max(self._journal.feature_version, version)
-            if version >= clients.GUARD_VERSION and not self._recipes:  # their holders write with guard keys
-                self._start_recipes()
-            self._journal.has_history |= version >= HISTORY_VERSION
-            self._journal.has_range_updates = version >= RANGE_UPDATES_VERSION and not self._rolls_back
-            self._journal.has_etcd_access = version >= ETCD_ACCESS_VERSION and not self._rolls_back
-            self._journal.has_backup_records = version >= BACKUP_RECORDS_VERSION and not self._rolls_back
-            self._journal.has_global_prefixes = version >= GLOBAL_VERSION and not self._rolls_back
-            self._journal.has_mixed_writes = version >= MIXED_WRITES_VERSION and not self._rolls_back
-
-    def _if_history(self, step: Callable[[], None]) -> None:
-        if self._journal.has_history:
             step()
 
     def _end_threads(self) -> None:
@@ -216,10 +178,9 @@ class Run:
             )
         for writer in self._writers:  # their sessions have survived
             writer.send({"kind": "put", "key": clients.DATA_KEYS[0], "value": "last"})
-        if operator.feature_version() >= HISTORY_VERSION:
-            reader = history_clients.PastReader(self._caller("writer"))
-            for _ in self._cluster:
-                reader.each_once()
+        reader = history_clients.PastReader(self._caller("writer"))
+        for _ in self._cluster:
+            reader.each_once()
 
     @staticmethod
     def _restart(node: Node) -> str:

@@ -23,17 +23,12 @@ SIZES = {
     "--watch-bytes": (0, 16 * KIB, MIB, 64 * MIB),
 }
 LOG_MAX_SEGMENTS = (4, 16, 256)
-# Before 0.2.0, a range delete could miss keys once a command had overfilled the memtable several times.
-OLD_MIN_MEMTABLE = 4 * MIB
 
 
-def storage_flags(
-    seed: int, node: int, min_memtable: int = 0, defaults: tuple[str, ...] = (), min_segment: int = 0
-) -> list[str]:
+def storage_flags(seed: int, node: int, defaults: tuple[str, ...] = (), min_segment: int = 0) -> list[str]:
     """The flags in `defaults` are left out."""
     chance = random.Random(f"{seed}/sizes/{node}")
     sizes = {flag: chance.choice(values) for flag, values in SIZES.items()}
-    sizes["--memtable-bytes"] = max(sizes["--memtable-bytes"], min_memtable)
     sizes["--segment-bytes"] = max(sizes["--segment-bytes"], min_segment)
     sizes["--log-max"] = max(sizes["--log-retain"], sizes["--segment-bytes"] * chance.choice(LOG_MAX_SEGMENTS))
     return [word for flag, size in sizes.items() if flag not in defaults for word in (flag, f"{size // KIB}KiB")]

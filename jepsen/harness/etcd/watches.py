@@ -86,8 +86,7 @@ class Watches(Workload):
         self._watchers = [
             Watcher(new_worker(f"watcher{number}"), lifetime) for number, lifetime in enumerate(LIFETIMES)
         ]
-        ports = () if self._watchers[0].worker.driver.plan.old else ("etcd", "etcd-json")
-        self._staying = [StayingWatcher(new_worker(f"staying-{port}"), port) for port in ports]
+        self._staying = [StayingWatcher(new_worker(f"staying-{port}"), port) for port in ("etcd", "etcd-json")]
         for watcher in (*self._watchers, *self._staying):
             watcher.worker.driver.spawn(watcher.run)
         self._mvcc.start(new_worker)

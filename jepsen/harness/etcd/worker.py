@@ -88,7 +88,7 @@ class Worker:
             self._connections.pop(self.node.id).close()
         self._close_gateway()
         self.node = self.chance.choice(list(self._cluster))
-        self._uses_gateway = not self.driver.plan.old and self.chance.random() < JSON_PROBABILITY
+        self._uses_gateway = self.chance.random() < JSON_PROBABILITY
 
     def _close_gateway(self) -> None:
         if self._gateway:

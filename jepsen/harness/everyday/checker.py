@@ -155,13 +155,10 @@ def _entries_row(spans: list[Span], planned: int) -> Json:
 
 def _copies_row(spans: list[Span]) -> Json:
     """Compares with the longest log, because a follower that is flooded with copies may not have caught up."""
-    counted = [(before, after) for before, after in spans if "received" in before and "received" in after]
-    if not counted:
-        return outcome.row("copies", True, "not checked, because this release does not count the bytes of entries", 0)
-    log = max(after["appended"] - before["appended"] for before, after in counted)
+    log = max((after["appended"] - before["appended"] for before, after in spans), default=0)
     copies = [
         (after, (after["received"] - before["received"]) / log)
-        for before, after in counted
+        for before, after in spans
         if log and after["received"] > before["received"]
     ]
     excess = (

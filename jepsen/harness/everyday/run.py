@@ -17,15 +17,13 @@ from harness.everyday import checker, counts, pool, scenario as scenarios, scrip
 from harness.everyday.callers import FAILURES
 from harness.everyday.checker import Json
 from harness.everyday.crowd import data
-from harness.everyday.crowd.load import IDEMPOTENCY_VERSION, Crowd
-from harness.everyday.hidden import Stock
+from harness.everyday.crowd.load import Crowd
 from harness.everyday.http_port import HttpPort
 from harness.everyday.scenario import ETCD, GLOBAL_FOLDER, HTTP, NATIVE
 from harness.plan import Plan
 from harness.recording import Recording, read_lines
 from net import Condition
 from processes import BIN, DIE_WITH_PARENT, spawn
-from wire import Connection
 
 CALLERS_MACHINE = 100  # is no node's, and not the harness's, whose samples must not queue behind the load
 LEADER = 1  # Any member would do, because the seed chooses the links and the callers' nodes.
@@ -65,21 +63,19 @@ class Run:
         self._plan, self._cluster, self._recording = plan, cluster, recording
         self._scenario = plan.scenario
         self._callers = script.write(self._scenario, plan.seconds)
-        self._feature_version = 0
         self._journal = Recording(recording.path.with_name("everyday.jsonl"))
         self._processes: dict[Path, subprocess.Popen[bytes]] = {}  # by their logs
         self._stopping = threading.Event()
         self._prober = threading.Thread(target=self._probe_readiness, name="everyday", daemon=True)
 
     def __enter__(self) -> "Run":
-        self._feature_version = self._await_feature_version()
         self._pin_leader()
         if self._scenario.history_prefix is not None:
             self._cluster.enable_history(self._scenario.history_prefix)
         if self._scenario.crowd:
             data.store(self._scenario.crowd, self._cluster.leader().etcd_address)
         self._store_stock()
-        if self._scenario.global_share and self._feature_version >= script.GLOBAL_VERSION:
+        if self._scenario.global_share:
             self._add_global_prefix()
         self._await_followers()
         if self._scenario.counts:
@@ -101,7 +97,7 @@ class Run:
             "seconds": self._plan.seconds,
             "deadline": self._scenario.deadline,
             "ttl": self._scenario.ttl,
-            "keyed_renewals": self._scenario.keyed_renewals and self._feature_version >= IDEMPOTENCY_VERSION,
+            "keyed_renewals": self._scenario.keyed_renewals,
         }
         for ports, command in PROGRAMS.items():
             callers = [self._addressed(one) for one in self._callers if one.port in ports]
@@ -130,16 +126,6 @@ class Run:
             )
         ]
 
-    def _await_feature_version(self) -> int:
-        """A new cluster reaches its release's version once the leader has heard from all members."""
-        leader = self._cluster.leader()
-        with Connection(leader.address) as connection:
-            newest = int(connection.feature_version)
-        wait_until(
-            lambda: leader.says("feature_version") == newest, PATIENCE, f"the feature version is not {newest}", 0.2
-        )
-        return newest
-
     def _pin_leader(self) -> None:
         """The leader's place decides which links the load crosses, so a seed must have the same leader on every release."""
         if self._cluster.leader().id != LEADER:
@@ -153,10 +139,9 @@ class Run:
         self._cluster.wait_ready(PATIENCE)
 
     def _store_stock(self) -> None:
-        """Older releases fill narrow links with copies of it. Those have drained once the last, small key has arrived."""
         leader = self._cluster.leader()
         with contextlib.closing(HttpPort((leader.host, leader.http_port), PATIENCE)) as port:
-            for key, stock in (*script.stock_of(self._callers).items(), ("stocked", Stock(size=1))):
+            for key, stock in script.stock_of(self._callers).items():
                 try:
                     port.store(key, stock)
                 except FAILURES as error:
@@ -168,8 +153,8 @@ class Run:
         self._journal.emit({"f": "global", "who": "harness", "at": 0, "prefix": prefix})
 
     def _charge_visits(self, load: counts.Counts) -> None:
-        """An older release does not report its work, and a test that ends early has too few puts to judge."""
-        if self._plan.old or self._plan.seconds < script.START + counts.SECONDS_ALONE + counts.SECONDS_BESIDE:
+        """A test that ends early has too few puts to judge."""
+        if self._plan.seconds < script.START + counts.SECONDS_ALONE + counts.SECONDS_BESIDE:
             return
         for node in self._cluster:
             simulated.call("SetWorkTimes", node.machine, counts.ROW_NANOSECONDS, counts.BYTE_NANOSECONDS)
@@ -182,7 +167,6 @@ class Run:
             "host": node.host,
             "port_number": ports[caller.port],
             "root": self._scenario.root if caller.port == ETCD else "",  # which that port adds to each key
-            "calls": [call.at_version(self._feature_version) for call in caller.calls],
         }
 
     def _start_crowd(self, crowd: Crowd, common: Json) -> None:
@@ -193,7 +177,7 @@ class Run:
             [*PYTHON, "harness.everyday.crowd.readers"],
             common
             | {
-                "crowd": crowd.at_version(self._feature_version),
+                "crowd": crowd,
                 "addresses": (node.host, node.client_port, node.http_port, node.etcd_port),
             },
         )

@@ -10,7 +10,6 @@ from dataclasses import dataclass, field
 from typing import NamedTuple
 
 from harness.everyday import counts, recipes
-from harness.everyday.crowd.load import IDEMPOTENCY_VERSION
 from harness.everyday.hidden import KINDS, RANGE_KEYS, Stock
 from harness.everyday.scenario import ALL_OPERATIONS, ETCD, GLOBAL_FOLDER, HTTP, NATIVE, OPERATIONS, Scenario
 
@@ -25,7 +24,6 @@ MAX_STREAM_BYTES, MAX_BURST_CALLS = 4_200_000, 400
 MAX_BURST_WORK = 2.0  # ceilings of hidden work
 # The stock that a stream and a burst may consume, in ceilings. A service's burst can take over 8 MB.
 CONSUMABLE, SERVICE_CONSUMABLE = (0.1, 0.1), (0.1, 0.7)
-GLOBAL_VERSION = 18  # the feature version of global prefixes
 
 
 class Call(NamedTuple):
@@ -37,15 +35,6 @@ class Call(NamedTuple):
     cost: int = 0  # the most bytes that it puts on one link
     work: float = 0  # the most that is hidden in the stored data, in ceilings
     stock: Stock | None = None  # what it expects at its key
-
-    def at_version(self, feature_version: int) -> "Call":
-        """The same call without the features that an older release lacks."""
-        call = self if feature_version >= IDEMPOTENCY_VERSION else self._replace(idempotency_key="")
-        return (
-            call._replace(operation="get")
-            if call.operation == "local-get" and feature_version < GLOBAL_VERSION
-            else call
-        )
 
 
 @dataclass

@@ -30,7 +30,6 @@ from harness.health.checker import (
 from harness.health.link_meter import LinkMeter
 from harness.recording import Recording
 from poller import Poller
-from processes import BIN
 
 KEY = "health-probe"
 # A node that is out of space still serves, so that alarm is left out.
@@ -122,9 +121,9 @@ class Prober:
         self._threads[-1].start()
 
     def _turns(self, node: Node) -> Iterator[int]:
-        """Yields the start time of each sample. Forwarding from or to an older release bypasses the network's faults."""
+        """Yields the start time of each sample."""
         while not self._stopping.wait(PAUSE):
-            if node.running and not node.paused and all(member.binary.parent == BIN for member in self._cluster):
+            if node.running and not node.paused:
                 yield self._recording.now_us()
 
     def _record(self, node: Node, port: str, probe: str, at: int, result: Result) -> None:

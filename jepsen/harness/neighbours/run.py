@@ -39,11 +39,9 @@ def prepare(plan: Plan, cluster: Cluster) -> list[str]:
     if plan.secure:
         cluster.certify("--clients", f"{GUEST},{LODGER},{DEVICE}")
     cluster.serve_etcd()
-    usage = subprocess.run([BIN / "quorated", "--help"], capture_output=True, text=True, check=False).stdout
-    has_budget = re.search(r"--memory\b(?!-)", usage)
     for node in cluster:
-        node.flags += ["--http-api", *(["--memory", f"{plan.neighbour_options.memory_mib}MiB"] if has_budget else [])]
-    return [] if has_budget else ["quorated has no --memory, but its resident memory is checked all the same"]
+        node.flags += ["--http-api", "--memory", f"{plan.neighbour_options.memory_mib}MiB"]
+    return []
 
 
 class Run:

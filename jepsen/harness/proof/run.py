@@ -17,7 +17,6 @@ from harness.proof import demands
 from harness.proof.attempts import Attempts, NO_WRITE, Unmet
 from harness.proof.ports import EtcdPort, HttpPort, NativePort, Port
 from harness.proof.watches import EtcdWatch, EventStream, LibraryWatch, Watch
-from processes import BIN
 
 Json = dict[str, Any]
 Demand = Callable[[Attempts], None]
@@ -44,7 +43,7 @@ class Proof(contextlib.ExitStack):
         self._calls = 0
 
     def __enter__(self) -> "Proof":
-        if self._plan.nemeses and not self._plan.old:
+        if self._plan.nemeses:
             self._watches = [
                 LibraryWatch(self._cluster, self._watched),
                 *(EventStream(node, self._watched) for node in self._cluster),
@@ -54,11 +53,6 @@ class Proof(contextlib.ExitStack):
             self.callback(watch.stop)
             watch.start()
         return self
-
-    @property
-    def is_possible(self) -> bool:
-        """An older release may lack a port or a read level."""
-        return all(node.binary.parent == BIN for node in self._cluster)
 
     def conclude(self, now_us: int, healed: bool, rejections: Iterable[tuple[int, str]] = ()) -> Json:
         """Only a simulation in which every fault was undone can tell a stalled cluster from a slow or broken machine."""

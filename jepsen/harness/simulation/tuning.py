@@ -40,7 +40,7 @@ def flags_of(plan: Plan, node: int) -> list[str]:
 
 def choose_settings(plan: Plan, cluster: Cluster) -> list[str]:
     """Call this before the nodes start. Returns notes for the results."""
-    if plan.scenario or plan.old:
+    if plan.scenario:
         return []
     notes: list[str] = []
     for node in cluster:

@@ -148,6 +148,11 @@ class Checkers(unittest.TestCase):
                 entries["scan"] |= {"separator": "/", "items": dict.fromkeys(groups, ["", 0, False])}
                 self.assertEqual(verdicts(entries), {} if valid else {"states": False})
 
+    def test_a_listing_must_not_ignore_its_separator(self):
+        entries = journal()
+        entries["scan"]["separator"] = "/"
+        self.assertEqual(verdicts(entries), {"states": False})
+
     def test_only_the_holder_may_write_under_a_lock(self):
         work = {"kind": "put", "key": LOCKS + "work", "value": "", "guard": LOCK}
         before = {name: entry for name, entry in journal().items() if name not in ("close", "next")}

@@ -184,7 +184,7 @@ class Members(CoverageTest):
         self.assertEqual([line["crash"] for line in lines], ["kill", "power-loss"])
 
     def conclude(self, simulate=True, healed=True):
-        nodes = [mock.Mock(binary=verification.BIN / "quorated", status=lambda: {"disk_full": True})]
+        nodes = [mock.Mock(status=lambda: {"disk_full": True})]
         cluster = mock.MagicMock(__iter__=lambda _: iter(nodes))
         with mock.patch.multiple(
             verification, PATIENCE=-1, run_once=lambda *_: verification.Result("incomplete", "member 2: no answer")

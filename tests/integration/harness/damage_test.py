@@ -106,7 +106,7 @@ class Damage(unittest.TestCase):
 
 class Rebuilds(unittest.TestCase):
     def test_each_discarded_database_counts_once(self):
-        from_log, installed = rebuilds.SET_ASIDE[0], rebuilds.INSTALLED[0]
+        from_log, installed = rebuilds.SET_ASIDE, rebuilds.INSTALLED[0]
         waits = f"{from_log} {rebuilds.AWAITS_SNAPSHOT}"
         for lines, count in (
             ([installed], 0),

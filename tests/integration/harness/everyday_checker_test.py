@@ -92,17 +92,10 @@ class Rules(unittest.TestCase):
 
     def test_a_rule_without_evidence_is_unknown(self):
         self.assertEqual(
-            not_valid([]), dict.fromkeys(("served", "held", "leader", "ready", "drained", "entries"), "unknown")
+            not_valid([]),
+            dict.fromkeys(("served", "held", "leader", "ready", "drained", "copies", "entries"), "unknown"),
         )
         self.assertEqual(not_valid(journal(follower={"received": 9000})), {"copies": "unknown"})
-
-    def test_copies_are_not_checked_on_a_release_without_the_metric(self):
-        older = [
-            {name: value for name, value in entry.items() if name not in ("received", "appended")}
-            for entry in journal()
-        ]
-        self.assertEqual(not_valid(older), {})
-        self.assertEqual([row["name"] for row in checker.check(older, DEADLINE) if not row["checked"]], ["copies"])
 
 
 def beside_counts(slow_puts, slow_ms, count_ms=10, counted_ms=50, puts=100):
@@ -239,18 +232,6 @@ class Loads(unittest.TestCase):
             set(load.TRANSPORTS),
         )
         self.assertEqual({0 < one.max_database_bytes < load.TOTAL_BYTES for one in crowded if one.crowd.keyed}, {True})
-
-    def test_a_release_gets_only_the_features_that_it_has(self):
-        call = script.Call(0, "local-get", "k", 0, "key")
-        self.assertEqual(
-            [(one.operation, one.idempotency_key) for one in map(call.at_version, (16, 17, 18))],
-            [("get", ""), ("get", "key"), ("local-get", "key")],
-        )
-        crowd = load.Crowd(((load.GRPC, load.STREAM),), 1, 1, 1, keyed=True)
-        self.assertEqual(
-            [(one.cells[0][1], one.keyed) for one in map(crowd.at_version, (16, 17, 19))],
-            [(load.LIST, False), (load.LIST, True), (load.STREAM, True)],
-        )
 
     def test_a_shorter_test_has_the_same_beginning(self):
         for short, long in zip(script.write(SCENARIOS[0], 4), self.scripts[SCENARIOS[0]], strict=True):

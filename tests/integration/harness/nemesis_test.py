@@ -18,7 +18,7 @@ from unittest import mock
 import nemesis
 import wire
 from cluster import BIN, ROOT, wait_until
-from nemesis import REGISTRY, Event, Runner, schedule
+from nemesis import REGISTRY, Event, Runner, releases, schedule
 from nemesis.logs import SMALL_LOGS
 from processes import start_of
 from support import OK, CANNOT_CONNECT, Cluster
@@ -548,6 +548,7 @@ class Upgrades(unittest.TestCase):
             cluster.wait_ready()
             over()
         self.assertEqual(mixtures, [0, 1, 2, 1, 0, 1, 2, 3, 2, 1, 0])
+        self.assertEqual({node.environment[releases.HOLD] for node in cluster}, {str(cluster.leader().says("feature_version"))})
         self.assertEqual(len(seen), 3 + 10, "each time a node is started anew")
 
 

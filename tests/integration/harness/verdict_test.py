@@ -262,11 +262,6 @@ class Headlines(VerdictTest):
         self.assertFalse(right)
         self.assertIn(f'"{LOST}" instead of "{STALE}"', why)
 
-    def test_older_results_do_not_call_a_rejected_token_a_lost_write(self):
-        shown, _ = self.render(failed("strong: refusals:lost-write"))
-        self.assertIn("Invalid Strong reads or writes were not linearizable: s. Also found: A node rejected", shown)
-        self.assertNotIn(LOST, shown)
-
     def test_a_failed_check_of_the_harness_leads_if_it_is_more_specific(self):
         results = {**failed("availability:"), "checkers": [outcome.row("nodes", False, "node 2 exited with code -6")]}
         self.assertIn("A node exited unexpectedly: node 2 exited with code -6. Also found:", self.render(results)[0])

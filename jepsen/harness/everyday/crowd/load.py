@@ -20,10 +20,6 @@ TCP_WINDOW = 64 << 10  # A larger one would move the replies from the node's mem
 SHAPES = ((48, 1), (72, 1), (15, 8), (4, 100))  # connections, and the calls in flight on each
 DOCUMENT, FOLDER, LEASE = "crowd/document", "crowd/folder/", 4242
 ITEM_BYTES, LEASED_KEY_BYTES = 15_000, 4000  # Smaller ones would cost the readers more CPU time than the node.
-IDEMPOTENCY_VERSION, STREAM_VERSION = (
-    17,
-    19,
-)  # Releases with these feature versions have idempotency keys and RangeStream.
 
 
 class Request(NamedTuple):
@@ -70,14 +66,6 @@ class Crowd(NamedTuple):
 
     def requests(self) -> list[Request]:
         return [request for _, requests in self.readers() for request in requests]
-
-    def at_version(self, feature_version: int) -> "Crowd":
-        """The same crowd without the features that an older release lacks."""
-        stream = STREAM if feature_version >= STREAM_VERSION else LIST
-        return self._replace(
-            cells=tuple((transport, stream if reply == STREAM else reply) for transport, reply in self.cells),
-            keyed=self.keyed and feature_version >= IDEMPOTENCY_VERSION,
-        )
 
     def __str__(self) -> str:
         return (
