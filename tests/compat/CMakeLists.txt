@@ -8,11 +8,11 @@ target_link_libraries(compat_client_api PRIVATE checkout_paths quorate_client qu
 quorate_compile_as_one(compat_client_api <quorate/client.h>)
 quorate_optimize(0 compat_client_api)
 
-foreach(test client_api command_line command_line_files command_line_history harness mixed_cluster late_rollback links
-             mixed_repair older_links peer_hello repair_fields test_command visit_prices wire_fields)
+foreach(test client_api command_line command_line_files command_line_history harness links mixed_repair peer_hello
+             previous_release repair_fields test_command visit_prices wire_fields)
   quorate_python_test(compat_${test} ${test}_test.py)
 endforeach()
-foreach(test data secure_data history_data)
+foreach(test data secure_data history_data minimum_version)
   quorate_python_test(compat_${test} ${test}_test.py VIRTUAL)
   quorate_quick_tests(compat_${test})
 endforeach()

@@ -2,14 +2,11 @@
 
 import base64
 import json
-import pathlib
-import shutil
-import tarfile
-import tempfile
 import unittest
 
 from cluster import Cluster, wait_until
-from kept import HERE, check_history_can_be_enabled, check_identical, kept_cluster, output_of
+from kept import HERE, check_history_can_be_enabled, check_identical, kept_cluster, output_of, unpack, wait_version
+from previous_release import FEATURE_VERSION
 
 
 def field(record, name):
@@ -24,16 +21,11 @@ def contents(records):
 class Data(unittest.TestCase):
     """Of nodes that ended in good order."""
 
-    archive = HERE / "data-2ad2723.tar.xz"
+    name = "data-2ad2723"
 
     def setUp(self):
-        self.directory = pathlib.Path(tempfile.mkdtemp(prefix="quorate-compat-"))
-        self.addCleanup(shutil.rmtree, self.directory, ignore_errors=True)
-        with tarfile.open(self.archive) as archive:
-            archive.extractall(self.directory)
-        self.records = json.loads(
-            self.archive.with_name(self.archive.name.replace(".tar.xz", ".json")).read_text("utf-8")
-        )
+        self.directory = unpack(self, self.name)
+        self.records = json.loads((HERE / f"{self.name}.json").read_text("utf-8"))
 
     def quorate(self, cluster, *arguments):
         return output_of(cluster, *arguments).decode()
@@ -59,30 +51,27 @@ class Data(unittest.TestCase):
         check_history_can_be_enabled(self, cluster, "text/0001")
         self.assertEqual([node.terminate() for node in cluster], [0, 0, 0])
 
-    def test_what_is_newer_waits_until_every_member_can(self):
-        """The third may still be of a release whose state machine would read past comparisons of numbers, and times to live."""
+    def test_a_majority_serves_everything(self):
         cluster = kept_cluster(self.directory)
         self.addCleanup(cluster.stop)
-        first, second, third = cluster
-        first.start()
-        second.start()
-        wait_until(lambda: cluster.quorate("put", "new/key", "value")[0] == 0, 30, "a majority")
+        *majority, third = cluster
+        for node in majority:
+            node.start()
+        wait_until(lambda: all(node.ready() for node in majority), 30, cluster.logs)
         text = self.directory / "transaction"
         text.write_text("if\n number new/count < 1\nthen\n incr new/count\n")
-        mortal = ("put", "new/mortal", "value", "--ttl", "1h")
         for command in (
+            ("put", "new/mortal", "value", "--ttl", "1h"),
             ("txn", text),
-            mortal,
-            ("touch", "new/key", "1h"),
+            ("touch", "new/count", "1h"),
             ("history", "on", "--yes"),
             ("lease", "grant", "1h"),
         ):
-            code, _, err = cluster.quorate("--deadline", "10s", *command)
-            self.assertEqual(code, 1, err)
-            self.assertIn(b"node 3 runs an older one", err)
+            self.quorate(cluster, *command)
+        wait_version(majority, FEATURE_VERSION)
         third.start()
-        wait_until(lambda: cluster.quorate("txn", text)[0] == 0, 30, "the third member's release to be on record")
-        self.quorate(cluster, *mortal)
+        cluster.wait_ready()
+        check_identical(self, cluster)
 
     def test_backup(self):
         """It has no sessions, and none of the keys that were attached to them."""
@@ -94,7 +83,7 @@ class Data(unittest.TestCase):
 
 
 class DataOfKilledNodes(Data):
-    archive = HERE / "data-2ad2723-killed.tar.xz"
+    name = "data-2ad2723-killed"
 
 
 if __name__ == "__main__":

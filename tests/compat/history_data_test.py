@@ -1,22 +1,17 @@
 """Older directories and backups keep their history and leases. make_history_data.py recorded the expected output."""
 
 import json
-import pathlib
-import tarfile
-import tempfile
 import unittest
 
 from cluster import Cluster
-from kept import HERE, check_identical, kept_cluster, stable_output
+from kept import HERE, check_identical, kept_cluster, stable_output, unpack
 
 
 class HistoryData(unittest.TestCase):
     NAME = "data-0.5.0-history"
 
     def setUp(self):
-        self.directory = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory(prefix="quorate-compat-")))
-        with tarfile.open(HERE / f"{self.NAME}.tar.xz") as archive:
-            archive.extractall(self.directory)
+        self.directory = unpack(self, self.NAME)
         self.recorded = json.loads((HERE / f"{self.NAME}.json").read_text("utf-8"))
 
     def check(self, cluster, part, *flags):

@@ -3,15 +3,16 @@
 import json
 import pathlib
 import subprocess
+import tarfile
 import tempfile
 import time
 
-from cluster import Cluster
+from cluster import Cluster, wait_until
 from harness import verification
 
 HERE = pathlib.Path(__file__).parent
 # Made into the cluster's identity by 2ad2723, so no real addresses: the directories open on any ports.
-MEMBERS = "1=first:7101,2=second:7101,3=third:7101"
+MEMBERS = ("1=first:7101", "2=second:7101", "3=third:7101")
 # The fields of the CLI's output that depend on neither the time nor the node.
 STABLE_FIELDS = (
     "key",
@@ -30,10 +31,18 @@ STABLE_FIELDS = (
 )
 
 
-def kept_cluster(directories):
-    """Three nodes that are not started yet, on directories/node1 to node3."""
+def unpack(test, name):
+    """Returns a directory with the contents of NAME.tar.xz, which lasts as long as the test."""
+    directory = pathlib.Path(test.enterContext(tempfile.TemporaryDirectory(prefix="quorate-compat-")))
+    with tarfile.open(HERE / f"{name}.tar.xz") as archive:
+        archive.extractall(directory)
+    return directory
+
+
+def kept_cluster(directories, size=3):
+    """Nodes that are not started yet, on directories/node1 and so on."""
     cluster = Cluster(
-        3,
+        size,
         flags=[
             "--cluster-name",
             "kept",
@@ -48,7 +57,7 @@ def kept_cluster(directories):
         ],
     )
     for node in cluster:
-        node.members = MEMBERS
+        node.members = ",".join(MEMBERS[:size])
         node.data_dir = directories / f"node{node.id}"
         node.flags += ["--peer-addr", f"127.0.0.1:{node.peer_port}"]
         node.routes = {other.id: f"127.0.0.1:{other.peer_port}" for other in cluster if other is not node}
@@ -81,6 +90,14 @@ def stable_output(cluster, *arguments, stdin=b""):
     return [{name: line[name] for name in STABLE_FIELDS if name in line} for line in map(json.loads, out.splitlines())]
 
 
+def wait_version(nodes, version):
+    wait_until(
+        lambda: all(node.says("feature_version") == version for node in nodes),
+        30,
+        lambda: f"the feature versions are {[node.says('feature_version') for node in nodes]} instead of {version}",
+    )
+
+
 def check_history_can_be_enabled(test, cluster, key):
     """`key` exists, and was written by an older release. It counts as version 1, created by its last write."""
     old = stable_output(cluster, "get", key)[0]
@@ -99,7 +116,7 @@ def check_history_can_be_enabled(test, cluster, key):
 
 
 def check_identical(test, cluster, patience=30):
-    """`quorate verify`, which is refused until the members' new release is on record."""
+    """`quorate verify`, which is incomplete until every member has caught up."""
     deadline = time.monotonic() + patience
     while (result := verification.run_once(cluster, wait=10)).verdict == "incomplete" and time.monotonic() < deadline:
         time.sleep(0.2)

@@ -5,9 +5,10 @@ import unittest
 
 import wire
 from cluster import Cluster
+from previous_release import FEATURE_VERSION
 
 PEER_HELLO = 32  # a type of frame
-NONE, WRONG_CLUSTER, DUPLICATE = 0, 2, 12
+NONE, WRONG_CLUSTER, RELEASE_TOO_OLD, DUPLICATE = 0, 2, 8, 12
 REFUSAL, CLUSTER_HASH, CLUSTER, BOOT_ID, PENDING = 1, 8, 13, 14, 15  # fields of the reply
 
 
@@ -44,13 +45,17 @@ class PeerHello(unittest.TestCase):
     def test_another_incarnation_is_rejected(self):
         self.assertEqual(self.refusals(2, (22, wire.fixed64(1, 2) + wire.fixed64(2, 2))), [WRONG_CLUSTER])
 
-    def test_only_a_confirmable_sender_gets_a_pending_reply(self):
+    def test_an_unconfirmed_sender_gets_a_pending_reply(self):
         self.assertEqual(self.refusals(2, (23, 1), (25, b"127.0.0.1:1")), [NONE, DUPLICATE])
         self.cluster[1].wait_logged("stranger.{1,3}127.0.0.1:1")
-        self.assertEqual(self.refusals(2), [DUPLICATE])
 
-    def test_an_unknown_member_of_an_older_release_is_accepted(self):
-        self.assertEqual(self.refusals(5), [NONE])
+    def test_an_older_release_is_rejected_at_once(self):
+        for member, version in (2, FEATURE_VERSION - 1), (5, 0):
+            self.assertEqual(self.refusals(member, (10, version)), [RELEASE_TOO_OLD])
+            self.cluster[1].wait_logged(f"the release of node {member} is too old: it does not support feature version")
+
+    def test_a_low_hold_does_not_matter_once_the_version_has_risen(self):
+        self.assertEqual(self.refusals(2, (10, 19), (19, 1000)), [NONE, DUPLICATE])
 
 
 if __name__ == "__main__":

@@ -2,14 +2,10 @@
 
 import json
 import os
-import pathlib
-import shutil
-import tarfile
-import tempfile
 import unittest
 
 from cluster import Cluster, tls_environment
-from kept import HERE, check_history_can_be_enabled, check_identical, kept_cluster, output_of, stable_output
+from kept import HERE, check_history_can_be_enabled, check_identical, kept_cluster, output_of, stable_output, unpack
 
 KEY_FIELDS = ("key", "key_base64", "value", "value_base64", "index")
 
@@ -20,10 +16,7 @@ class SecureData(unittest.TestCase):
     name = "data-21fcfb9"
 
     def setUp(self):
-        self.directory = pathlib.Path(tempfile.mkdtemp(prefix="quorate-compat-"))
-        self.addCleanup(shutil.rmtree, self.directory, ignore_errors=True)
-        with tarfile.open(HERE / f"{self.name}.tar.xz") as archive:
-            archive.extractall(self.directory)
+        self.directory = unpack(self, self.name)
         lines = (HERE / f"{self.name}.json").read_text("utf-8").splitlines()
         *self.keys, self.users, self.roles = (json.loads(line) for line in lines if line.startswith(("{", "[")))
         self.leased = [line for line in lines if not line.startswith(("{", "["))]  # from `lease show 42 --keys`
@@ -159,6 +152,13 @@ class SecureDataWithLocks(SecureDataWithDeferredWrites):
 
     name = "data-c6c06a8-killed"
     transaction_index = 106
+
+
+class SecureDataWithPlainTransactions(SecureDataWithLocks):
+    """Adds a plain transaction in the log."""
+
+    name = "data-4263bf2-killed"
+    transaction_index = 89
 
 
 if __name__ == "__main__":

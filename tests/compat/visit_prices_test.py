@@ -1,4 +1,4 @@
-"""Feature version 22 lowers the price of keys that are only visited. Under a hold, older members expect the old one."""
+"""Keys that are only visited cost so little that these writes fit their first allowances."""
 
 import re
 import unittest
@@ -12,10 +12,8 @@ INCREMENT = {"increment": {"key": "added", "by": 1}}
 
 
 class VisitPrices(unittest.TestCase):
-    held = False
-
     def setUp(self):
-        cluster = self.enterContext(Cluster(1, flags=("--hold-feature-version", "21") if self.held else ()))
+        cluster = self.enterContext(Cluster(1))
         cluster.wait_ready()
         self.node = cluster[1]
         self.channel = NativeChannel(self.node.address, None)
@@ -33,17 +31,13 @@ class VisitPrices(unittest.TestCase):
     def test_a_count_of_many_keys(self):
         self.deferrals_of(range_write({"put": {"key": f"tasks/{number}"}} for number in range(3000)))
         count = range_write([{"put": {"key": "counted"}}], [{"range": TASKS, "count": 3000}])
-        self.assertEqual(self.deferrals_of(count) > 0, self.held)
+        self.assertEqual(self.deferrals_of(count), 0)
 
     def test_comparisons_of_the_index_of_a_long_value(self):
         self.deferrals_of(write("put", {"key": "large", "value": bytes(1_000_000)}))
         exists = {"key": "large", "relation": "GREATER", "mod_index": 0}
         guarded = write("transaction", {"compare": [exists] * 20, "then": [INCREMENT]})
-        self.assertEqual(self.deferrals_of(guarded) > 0, self.held)
-
-
-class UnderAHold(VisitPrices):
-    held = True
+        self.assertEqual(self.deferrals_of(guarded), 0)
 
 
 if __name__ == "__main__":

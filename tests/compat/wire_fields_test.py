@@ -9,18 +9,15 @@ from wire import Code
 
 ACCESS = 13  # a type of frame
 CHANGE_ACCESS, OPENING, RANGE_TRANSACTION = 17, 20, 21  # fields of Command
-RESULT_TTL, RANGE_RESULT = 7, 8  # fields of WriteResult
+RANGE_RESULT = 8  # a field of WriteResult
 DEADLINE_MS = 30_000
 FULL = range(2, 7)  # The results of these seqs fill a session.
 
 
 class Fields(unittest.TestCase):
-    held = False
-
     @classmethod
     def setUpClass(cls):
-        flags = ("--hold-feature-version", "19") if cls.held else ()
-        cluster = Cluster(1, flags=flags)
+        cluster = Cluster(1)
         cls.addClassCleanup(cluster.stop)
         cluster.secure()  # for changes of users
         cluster.__enter__()
@@ -49,9 +46,6 @@ class Fields(unittest.TestCase):
         self.assertEqual({self.fetch(seq).code for seq in FULL}, {Code.OK})
         self.assertEqual(self.fetch(FULL.stop).code, Code.OVERLOADED)
 
-    def assert_admitted_unless_held(self, reply):
-        self.assertEqual(reply.code, Code.OVERLOADED if self.held else Code.OK)
-
     def test_a_reported_write_is_not_executed_again(self):
         self.assertTrue(all(reply.ok for reply in (self.fetch(1), self.fetch(2), self.fetch(3, b"absent"))))
         self.assertEqual(self.report(2, 3, 4), Code.OK)
@@ -60,7 +54,7 @@ class Fields(unittest.TestCase):
             [(reply.code, reply.repeated) for reply in map(self.fetch, (1, 2, 3, 4))],
             [
                 (Code.OK, True),
-                (Code.OK if self.held else Code.SESSION_SEQ_GONE, True),
+                (Code.SESSION_SEQ_GONE, True),
                 (Code.OK, True),
                 (Code.OK, False),
             ],
@@ -73,12 +67,12 @@ class Fields(unittest.TestCase):
     def test_a_packed_report_frees_a_full_session(self):
         self.fill_session()
         self.assertEqual(self.report(bytes(FULL)), Code.OK)
-        self.assert_admitted_unless_held(self.fetch(FULL.stop))
+        self.assertEqual(self.fetch(FULL.stop).code, Code.OK)
 
     def test_the_oldest_write_and_a_reporting_client_exceed_the_limit(self):
         self.fill_session()
-        self.assert_admitted_unless_held(self.fetch(1))
-        self.assert_admitted_unless_held(self.fetch(FULL.stop, reports_received=True))
+        self.assertEqual(self.fetch(1).code, Code.OK)
+        self.assertEqual(self.fetch(FULL.stop, reports_received=True).code, Code.OK)
 
     def test_result_limit(self):
         command = wire.transaction_command(
@@ -88,11 +82,9 @@ class Fields(unittest.TestCase):
         short, enough = self.connection.call_many(
             [(wire.WRITE, wire.encode((1, DEADLINE_MS), (6, limit)), command) for limit in (size - 1, size)]
         )
-        self.assertEqual(
-            (short.code, short.have, short.want), (Code.OK, 0, 0) if self.held else (Code.TOO_LARGE, size, size - 1)
-        )
+        self.assertEqual((short.code, short.have, short.want), (Code.TOO_LARGE, size, size - 1))
         self.assertEqual(enough.code, Code.OK)
-        self.assertEqual(self.connection.get(self.counter, deadline_ms=DEADLINE_MS).value, b"2" if self.held else b"1")
+        self.assertEqual(self.connection.get(self.counter, deadline_ms=DEADLINE_MS).value, b"1")
 
     def test_listing_with_a_repeated_cursor(self):
         def scan(*fields):
@@ -128,18 +120,14 @@ class Fields(unittest.TestCase):
             opening = wire.encode((1, 600_000_000), (2, b"%8d%8d" % (self.session, token)), (3, or_open_only))
             return self.write(wire.encode((RANGE_TRANSACTION, wire.encode((1, missing), (2, put))), (OPENING, opening)))
 
-        if self.held:
-            self.assertEqual(acquire(1).code, Code.UNSUPPORTED)
-            self.assertEqual(wire.first(acquire(1, or_open_only=1).result, RESULT_TTL), 600_000_000)
-            return
-        replies = [acquire(token) for token in (1, 1, 2)]
+        replies = [acquire(1, or_open_only=1), acquire(1, or_open_only=1), acquire(2)]  # That field is ignored.
         self.assertEqual(
             [(reply.repeated, wire.first(wire.decode(wire.first(reply.result, RANGE_RESULT)), 1)) for reply in replies],
             [(False, 1), (True, 1), (False, 0)],
         )
 
     def test_the_handshake_names_the_feature_version_of_the_cluster(self):
-        self.assertEqual(self.connection.cluster_feature_version, 19 if self.held else self.connection.feature_version)
+        self.assertEqual(self.connection.cluster_feature_version, self.connection.feature_version)
 
     def test_basis(self):
         def set_quota(name, quota, condition=b""):
@@ -148,19 +136,15 @@ class Fields(unittest.TestCase):
             )
 
         access = self.connection.call_many([(ACCESS, wire.encode((1, DEADLINE_MS)), b"")])[0]
-        self.assertEqual((access.code, wire.first(access.result, 8)), (Code.OK, not self.held))  # accepts_basis
+        self.assertEqual((access.code, wire.first(access.result, 8)), (Code.OK, True))  # accepts_basis
         after = wire.encode((1, set_quota(b"shop", 1).mod_index))
         basis = wire.fixed64(7, access_basis({"users": [{"name": "shop", "requests_per_second": 1}]}))
         self.assertTrue(set_quota(b"other", 1).ok)
         self.assertEqual(set_quota(b"shop", 2, after).code, Code.COMPARE_FAILED)
         self.assertEqual(
             [set_quota(b"shop", quota, after + basis).code for quota in (2, 3)],
-            [Code.UNSUPPORTED] * 2 if self.held else [Code.OK, Code.COMPARE_FAILED],
+            [Code.OK, Code.COMPARE_FAILED],
         )
-
-
-class UnderAHold(Fields):
-    held = True
 
 
 if __name__ == "__main__":

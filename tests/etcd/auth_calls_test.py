@@ -224,13 +224,6 @@ class ConcurrentChanges(EtcdTest):
         self.assertLessEqual(names, set(self.admin("UserList").users))
 
 
-class ConcurrentChangesUnderAHold(ConcurrentChanges):
-    flags = ("--hold-feature-version", "19")
-    wait = "20ms"
-    count = 6
-    entries_per_change = 5  # each change can also defeat one of the other node
-
-
 class Plaintext(EtcdTest):
     tls = True
     flags = ("--tls", "mixed")

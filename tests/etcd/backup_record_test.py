@@ -195,16 +195,5 @@ class Permission(RecordTest):
         self.assertTrue(self.back_up(env=self.job)["recorded"])
 
 
-class OlderFeatureVersion(RecordTest):
-    flags, tls = ("--hold-feature-version", "14"), True
-
-    def test_backups_succeed_without_a_record(self):
-        self.assertFalse(self.back_up()["recorded"])
-        self.assertTrue(receive_blobs(self.grpc().start("Snapshot")))
-        self.assertNotIn("backup", self.cluster[1].status())
-        for words in ("expect-backups 1h", "role set backups --backup"):
-            self.assertEqual(json.loads(self.quorate("--json", *words.split())[1])["error"]["code"], "UNSUPPORTED")
-
-
 if __name__ == "__main__":
     unittest.main()

@@ -108,6 +108,11 @@ class Users(EtcdTest):
         expiry = int(self.token("carl", self.set_user("carl"))["token"].split(".")[1])
         self.assertAlmostEqual((expiry - time.time()) / 3600, 1000, delta=1)
 
+    def test_a_name_may_contain_the_separator_of_tokens(self):
+        token = self.token("an.na", self.set_user("an.na"))
+        for node in self.cluster:
+            self.assertEqual(self.grpc(node, user=None).call("Range", token, key="/shop/absent").kvs, [])
+
     def test_a_token_outlasts_a_restart_but_not_the_password(self):
         token = self.token("bert", self.set_user("bert"))
         self.cluster[1].kill()

@@ -251,17 +251,6 @@ class ShortRetention(ShortRetentionTest):
         self.assertGreater(self.last_position(stream, position), position)
 
 
-class HeldVersion(ShortRetentionTest):
-    size = 1
-    flags = (*ShortRetentionTest.flags, "--hold-feature-version", "22")
-
-    def test_a_quiet_watch_is_told_its_position_because_an_older_release_may_follow(self):
-        stream, position = self.watch(self.cluster[1], key="quiet")
-        self.pass_the_retention()
-        self.restart(self.cluster[1])
-        self.assertGreater(self.last_position(stream, position), position)
-
-
 class Restore(ShortRetentionTest):
     size = 1
 

@@ -13,29 +13,31 @@ FAILED, MISSING = comparison.Outcome("a timeout", calls=9, failed=1, seconds=50)
 
 
 def table(*pairs):
-    return {seed: {comparison.CURRENT: current, "old": old} for seed, (current, old) in enumerate(pairs, 1)}
+    return {
+        seed: {comparison.CURRENT: current, comparison.PREVIOUS: old} for seed, (current, old) in enumerate(pairs, 1)
+    }
 
 
 class Comparison(unittest.TestCase):
-    def test_a_load_that_only_the_older_release_served_fails(self):
+    def test_a_load_that_only_the_previous_release_served_fails(self):
         self.assertEqual(
-            comparison.verdict(table((FAST, FAST), (FAILED, SLOW), (MISSING, FAST)), "old"),
-            "FAILED: only the older release served the seeds [2, 3]",
+            comparison.verdict(table((FAST, FAST), (FAILED, SLOW), (MISSING, FAST))),
+            "FAILED: only the previous release served the seeds [2, 3]",
         )
 
-    def test_slowness_and_failures_of_the_older_release_pass(self):
-        self.assertEqual(comparison.verdict(table((SLOW, FAST), (FAST, FAILED), (FAILED, FAILED)), "old"), "")
+    def test_slowness_and_failures_of_the_previous_release_pass(self):
+        self.assertEqual(comparison.verdict(table((SLOW, FAST), (FAST, FAILED), (FAILED, FAILED))), "")
 
     def test_a_comparison_without_evidence_fails(self):
         for pairs in ([], [(FAST, FAILED)], [(FAST, FAST), (FAST, MISSING)], [(FAST, FAST), (MISSING, FAILED)]):
             with self.subTest(pairs):
-                self.assertIn("FAILED", comparison.verdict(table(*pairs), "old"))
+                self.assertIn("FAILED", comparison.verdict(table(*pairs)))
 
     def test_the_summary_names_the_loads_that_were_twice_as_fast(self):
-        served, ratio, *named = comparison.summary(table((FAST, FAST), (SLOW, FAST), (FAILED, FAST)), "old")
-        self.assertEqual(served, "old served 3 of 3 loads, and this build served 2")
+        served, ratio, *named = comparison.summary(table((FAST, FAST), (SLOW, FAST), (FAILED, FAST)))
+        self.assertEqual(served, "the previous release served 3 of 3 loads, and this build served 2")
         self.assertIn("1.41 times as long", ratio)
-        self.assertEqual(named, ["old is 2.0 times as fast with seed 2: a burst"])
+        self.assertEqual(named, ["the previous release is 2.0 times as fast with seed 2: a burst"])
 
     def test_only_the_rules_of_service_count_and_global_keys_are_not_timed(self):
         journal = [

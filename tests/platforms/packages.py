@@ -133,7 +133,8 @@ def check_under_systemd(directory):
         service.deploy(machine)
         service.check_reload_and_crash(machine)
         backups.schedule(machine)
-        backups.check_old_drop_in(machine)
+        service.upgrade(machine)
+        backups.check_failing_drop_in(machine)
         service.check_restart(machine)
         backups.check_upload(machine)
         with backups.monitoring(prometheus, machine, directory) as is_firing:

@@ -10,7 +10,7 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 
 from packages_machines import PATIENCE_SECONDS, Machine
-from packages_service import follow, for_one_node, upgrade, wait_until_ready
+from packages_service import follow, for_one_node, wait_until_ready
 from packages_support import ROOT, code_blocks, expect, free_ports, step, wait_until
 
 PAGE = "backup-restore.md"
@@ -19,8 +19,8 @@ BACKUP_UNIT = "quorate-backup.service"
 UPLOAD_UNIT = "quorate-upload.service"
 # A local directory stands for the object store.
 STORE = "/srv/offsite"
-# The manual recommended this drop-in before 0.21.0. It fails here, because the unit cannot write to the store.
-OLD_DROP_IN = """[Service]
+# This fails, because the unit cannot write to the store.
+FAILING_DROP_IN = """[Service]
 ExecStartPost=/usr/bin/rclone --config /etc/quorate/rclone.conf copy --immutable --include *.backup ${BACKUP_DIR} offsite:old
 """
 
@@ -68,18 +68,12 @@ def expect_failed_upload(machine: Machine, before: set[str], unit: str) -> None:
     expect("Failed to copy" in machine.run(f"journalctl --unit {unit}"), "the journal lacks the upload's error")
 
 
-def check_old_drop_in(machine: Machine) -> None:
-    step("upgrading a machine whose upload fails in the drop-in of older manuals")
+def check_failing_drop_in(machine: Machine) -> None:
+    step("letting an upload fail in a drop-in of the backup unit, which must not repeat the backup")
     machine.run(f"install -d -o quorate {STORE}")
     machine.append("rclone.conf", f"[offsite]\ntype = alias\nremote = {STORE}")
     follow(machine, code_blocks(PAGE, UPLOAD)[0])
-    machine.run(f"sed -i '/^RestartPreventExitStatus=/s/=.*/=2/' /usr/lib/systemd/system/{BACKUP_UNIT}")  # as in 0.20.0
-    machine.edit_unit(f"{BACKUP_UNIT}.d/override.conf", OLD_DROP_IN)
-    before = backups(machine)
-    machine.run(f"systemctl start --no-block {BACKUP_UNIT}")
-    wait(lambda: len(before - backups(machine)) > 1, "the older unit does not show its fault")
-    upgrade(machine)
-    machine.wait_for(BACKUP_UNIT, "ActiveState", "failed")
+    machine.edit_unit(f"{BACKUP_UNIT}.d/override.conf", FAILING_DROP_IN)
     before = backups(machine)
     machine.attempt(f"systemctl start {BACKUP_UNIT}")
     expect_failed_upload(machine, before, BACKUP_UNIT)

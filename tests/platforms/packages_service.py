@@ -75,6 +75,7 @@ def check_reload_and_crash(machine: Machine) -> None:
 
 
 def upgrade(machine: Machine) -> None:
+    step("upgrading the packages")
     process = machine.show("quorated", "MainPID")
     machine.run(f"dpkg --install {NEXT_PACKAGES}/*.deb")
     expect(machine.run("dpkg-query --show quorate-server").strip().endswith("+next"), "the upgrade did not happen")

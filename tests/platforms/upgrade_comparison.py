@@ -1,4 +1,4 @@
-"""Compares releases: the same seeds of the workload `everyday` run on this build and on older ones, on virtual time."""
+"""Compares releases: the same seeds of the workload `everyday` run on this build and on the previous release, on virtual time."""
 
 import json
 import os
@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
-CURRENT = "this build"
+CURRENT, PREVIOUS = "this build", "the previous release"
 TEST = "test -w everyday --simulate --time 11".split()  # one stream and one burst
 SERVICE_RULES = {
     "served",
@@ -46,7 +46,7 @@ Table = dict[int, dict[str, Outcome]]  # by seed and release
 
 
 def outcome_of(results: Json, journal: list[Json]) -> Outcome:
-    """The time leaves out global keys, whose writes wait by design, and only on the releases that have global prefixes."""
+    """The time leaves out global keys, whose writes wait by design."""
     broken = {
         row["name"]: row for row in results["checkers"] if row["name"] in SERVICE_RULES and row["valid"] is not True
     }
@@ -61,33 +61,33 @@ def outcome_of(results: Json, journal: list[Json]) -> Outcome:
     )
 
 
-def verdict(table: Table, release: str) -> str:
+def verdict(table: Table) -> str:
     """Returns what is wrong, if anything. A test that did not run proves nothing, so it fails the comparison."""
-    if lost := [seed for seed, row in table.items() if row[CURRENT].problem and not row[release].problem]:
-        return f"FAILED: only the older release served the seeds {lost}"
-    if missing := [seed for seed, row in table.items() if not (row[CURRENT].calls and row[release].calls)]:
+    if lost := [seed for seed, row in table.items() if row[CURRENT].problem and not row[PREVIOUS].problem]:
+        return f"FAILED: only {PREVIOUS} served the seeds {lost}"
+    if missing := [seed for seed, row in table.items() if not (row[CURRENT].calls and row[PREVIOUS].calls)]:
         return f"FAILED: the seeds {missing} have no result"
-    return "" if _ratios(table, release) else "FAILED: no load was served by both"
+    return "" if _ratios(table) else "FAILED: no load was served by both"
 
 
-def summary(table: Table, release: str) -> Iterator[str]:
-    older, current = (sum(not row[name].problem for row in table.values()) for name in (release, CURRENT))
-    yield f"{release} served {older} of {len(table)} loads, and {CURRENT} served {current}"
-    if ratios := _ratios(table, release):
+def summary(table: Table) -> Iterator[str]:
+    previous, current = (sum(not row[name].problem for row in table.values()) for name in (PREVIOUS, CURRENT))
+    yield f"{PREVIOUS} served {previous} of {len(table)} loads, and {CURRENT} served {current}"
+    if ratios := _ratios(table):
         yield (
             f"where both did, a call on {CURRENT} took {statistics.geometric_mean(ratios.values()):.2f} times as long "
             f"(geometric mean; from {min(ratios.values()):.2f} to {max(ratios.values()):.2f})"
         )
     for seed, ratio in ratios.items():
         if ratio >= NOTABLE_RATIO:
-            yield f"{release} is {ratio:.1f} times as fast with seed {seed}: {table[seed][CURRENT].load}"
+            yield f"{PREVIOUS} is {ratio:.1f} times as fast with seed {seed}: {table[seed][CURRENT].load}"
 
 
-def _ratios(table: Table, release: str) -> dict[int, float]:
+def _ratios(table: Table) -> dict[int, float]:
     return {
-        seed: row[CURRENT].seconds / row[release].seconds
+        seed: row[CURRENT].seconds / row[PREVIOUS].seconds
         for seed, row in table.items()
-        if not row[CURRENT].problem and not row[release].problem
+        if not row[CURRENT].problem and not row[PREVIOUS].problem
     }
 
 
@@ -104,8 +104,6 @@ def _run_test(command: list[str], out: Path) -> Outcome:
 
 
 def _measure(command: list[str], releases: dict[str, Path], count: int, out: Path) -> Table:
-    """Even this build runs with --old, because only its nodes would otherwise take virtual time for their work."""
-
     def run_seed(seed: int) -> dict[str, Outcome]:
         return {
             name: _run_test(
@@ -122,14 +120,13 @@ def _measure(command: list[str], releases: dict[str, Path], count: int, out: Pat
     return table
 
 
-def compare(harness: Path, current: Path, releases: dict[str, Path], loads: int, out: Path) -> dict[str, str]:
-    """`current` and `releases` are directories with a quorated. Prints the results, and returns each release's verdict."""
-    command, builds = [str(harness), *TEST], {CURRENT: current, **releases}
+def compare(harness: Path, current: Path, previous: Path, loads: int, out: Path) -> str:
+    """`current` and `previous` are directories with a quorated. Prints the results, and returns the verdict."""
+    command, builds = [str(harness), *TEST], {CURRENT: current, PREVIOUS: previous}
     print(f"upgrade: comparing the mean virtual time of a call. Tests that are not valid stay in {out}", flush=True)
     table = _measure(command, builds, loads, out)
     print("upgrade: above the scheduler's ceiling, where calls may fail", flush=True)
     _measure([*command, "--above-ceiling"], builds, loads // LOADS_PER_OVERLOAD, out / "above-ceiling")
-    for release in releases:
-        for line in summary(table, release):
-            print(f"upgrade: {line}")
-    return {release: verdict(table, release) for release in releases}
+    for line in summary(table):
+        print(f"upgrade: {line}")
+    return verdict(table)

@@ -1,6 +1,6 @@
 """Provokes one real error for each wire::Cause, and checks its `cause` field and its label in quorate_rejections_total.
 
-tests/unit/server/protocol/error_causes_test.cc covers the causes that would need an older release or a million leases.
+tests/unit/server/protocol/error_causes_test.cc covers the causes that would need another release or a million leases.
 """
 
 import re

@@ -163,14 +163,6 @@ class Repeats(ClusterTest):
 
 
 class Limits(unittest.TestCase):
-    def test_a_held_cluster_ignores_the_header_and_rejects_the_flag(self):
-        with Cluster(1, flags=["--hold-feature-version", "16"]) as cluster:
-            cluster.wait_ready()
-            self.assertEqual([add(cluster[1], "n", "key")[:2] for _ in range(2)], [(200, None)] * 2)
-            self.assertIn(b"UNSUPPORTED", cluster.quorate("incr", "n", "--idempotency-key", "key")[2])
-            self.assertEqual(cluster.quorate("get", "n")[1].strip(), b"2")
-            self.assertEqual([add(cluster[1], "n", key)[:2] for key in ("", '""', "k" * 256)], [(200, None)] * 3)
-
     def test_results_get_a_quarter_of_the_database_and_doctor_warns_first(self):
         cluster = self.enterContext(Cluster(1, flags=["--max-database-bytes", "16MiB"]))
         cluster.wait_ready()

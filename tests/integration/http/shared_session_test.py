@@ -75,9 +75,5 @@ class SharedSession(ClusterTest):
         self.assertLess(self.applied() - before, 4 * CALLERS)
 
 
-class UnderAHold(SharedSession):
-    flags = ("--hold-feature-version", "19")
-
-
 if __name__ == "__main__":
     unittest.main()

@@ -13,9 +13,6 @@ from wire import Code, delete_command, in_session, increment_command, put_comman
 
 class GuardedWrites(ClusterTest):
     def test_a_new_leader_keeps_results_and_checks_the_guard(self):
-        wait_until(
-            lambda: (self.cluster.leader().says("feature_version") or 0) >= 9, 20, "guard keys are not in effect"
-        )
         session = open_session(self.cluster)
         self.assertTrue(write(self.cluster, in_session(put_command(b"lock", b"", attach=True), session, 1)).ok)
         held, lost = (in_session(increment_command(b"count", 1), session, seq, guard_key=b"lock") for seq in (2, 3))

@@ -28,7 +28,7 @@ class NodesTest(unittest.TestCase):
         return client
 
     def enable(self, cluster, command=h.history_on(b"h/"), tls=None):
-        """Returns a client of the leader, once the cluster has the feature version and has executed the command."""
+        """Returns a client of the leader, once the cluster has executed the command."""
         client = self.connect(cluster.leader(), tls)
         wait_until(lambda: client.attempt(command).code == Code.OK, 20, cluster.logs)
         return client

@@ -23,11 +23,6 @@ def close_by_token(token):
 
 
 class OpeningWrites(ClusterTest):
-    def setUp(self):
-        wait_until(
-            lambda: (self.cluster.leader().says("feature_version") or 0) >= 10, 20, "opening writes are not in effect"
-        )
-
     def test_a_retry_at_a_new_leader_gets_the_same_session(self):
         token = os.urandom(16)
         first = write(self.cluster, acquire(b"lock", token))
