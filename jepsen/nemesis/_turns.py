@@ -16,3 +16,9 @@ def in_turn(cluster: Cluster, steps: Generator[float, None, None]) -> Generator[
         yield from steps
     finally:
         cluster.turns.remove(steps)
+
+
+def advance_turn(cluster: Cluster) -> None:
+    """For a fault that blocks the runner while it waits for the cluster. A node in the middle of its restart then returns."""
+    if cluster.turns:
+        next(cluster.turns[0], None)

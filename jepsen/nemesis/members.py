@@ -8,6 +8,7 @@ from typing import Generator
 
 from cluster import Cluster, Node
 from nemesis import Fault, Nemesis, NemesisError
+from nemesis._turns import advance_turn
 from processes import BIN, spawn
 
 
@@ -39,6 +40,7 @@ class CliNemesis(Nemesis):
         for pause in getattr(self, "work", ()):
             if self.network:
                 self.network.heal()  # no other fault ends while this one waits
+            advance_turn(self.cluster)
             if time.monotonic() > deadline:
                 self.work.close()
                 raise NemesisError(

@@ -551,6 +551,19 @@ class Upgrades(unittest.TestCase):
         self.assertEqual({node.environment[releases.HOLD] for node in cluster}, {str(cluster.leader().says("feature_version"))})
         self.assertEqual(len(seen), 3 + 10, "each time a node is started anew")
 
+    def test_a_fault_that_waits_for_the_cluster_does_not_keep_a_restarting_node_down(self):
+        cluster = Cluster(3)
+        self.addCleanup(cluster.stop)
+        cluster.older = BIN
+        cluster.__enter__()
+        cluster.wait_ready()
+        upgrade, waiting = REGISTRY["upgrade"](), REGISTRY["transfer"]()
+        upgrade.start(cluster, None, random.Random(1))
+        wait_until(lambda: upgrade.step() and len(cluster.running()) == 2, PATIENCE, cluster.logs)
+        waiting.cluster, waiting.work = cluster, (0.05 for _ in iter(lambda: len(cluster.running()), 3))
+        waiting.stop()
+        cluster.wait_ready()
+
 
 HARNESS = """
 import sys, time
