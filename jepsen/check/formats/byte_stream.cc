@@ -32,7 +32,7 @@ bool ByteStream::Line(std::string_view& line) {
     }
     searched = end_ - begin_;
     if (searched > kMaxLineBytes) {
-      error_ = "a line is longer than " + std::to_string(kMaxLineBytes >> 20) + " MiB";
+      error_ = "line " + std::to_string(line_number_) + " is longer than " + std::to_string(kMaxLineBytes >> 20) + " MiB";
       return false;
     }
     if (!Fill()) break;
@@ -79,6 +79,13 @@ bool ByteStream::Fill() {
     buffer_.resize(std::max(buffer_.size() * 2, block + kSlack));
   }
   const std::size_t got = Read(buffer_.data() + end_, buffer_.size() - kSlack - end_);
+  const std::size_t zero = std::string_view(buffer_.data(), end_ + got).find('\0', end_);
+  if (zero != std::string_view::npos) {
+    const auto newlines = std::count(buffer_.data(), buffer_.data() + zero, '\n');
+    error_ = "line " + std::to_string(line_number_ + static_cast<std::uint64_t>(newlines)) +
+             " has a zero byte: if the file is UTF-16, convert it with iconv -f UTF-16 -t UTF-8 "
+             "(or -f UTF-16BE if it is big-endian)";
+  }
   end_ += got;
   std::memset(buffer_.data() + end_, 0, kSlack);
   return got > 0;

@@ -1,6 +1,10 @@
 #include "jepsen/check/formats/edn.h"
 
+#include <array>
+#include <boost/locale/utf.hpp>
 #include <charconv>
+#include <iterator>
+#include <optional>
 #include <utility>
 
 namespace quorate::check {
@@ -15,17 +19,33 @@ bool IsDelimiter(int byte) {
          byte == '{' || byte == '}' || byte == '"' || byte == ';';
 }
 
-void AppendUtf8(std::string& text, unsigned code) {
-  if (code < 0x80) {
-    text += static_cast<char>(code);
-  } else if (code < 0x800) {
-    text += static_cast<char>(0xc0 | code >> 6);
-    text += static_cast<char>(0x80 | (code & 0x3f));
-  } else {
-    text += static_cast<char>(0xe0 | code >> 12);
-    text += static_cast<char>(0x80 | (code >> 6 & 0x3f));
-    text += static_cast<char>(0x80 | (code & 0x3f));
-  }
+constexpr std::size_t kUnicodeEscapeBytes = 6;
+
+// Parses the \uHHHH that `text` starts with.
+std::optional<char16_t> ParseCodeUnit(std::string_view text) {
+  if (text.size() < kUnicodeEscapeBytes || !text.starts_with("\\u")) return std::nullopt;
+  const char* const end = text.data() + kUnicodeEscapeBytes;
+  std::uint16_t unit = 0;
+  if (std::from_chars(text.data() + 2, end, unit, 16).ptr != end) return std::nullopt;
+  return unit;
+}
+
+// Moves the escape or the surrogate pair at the start of `stream` to `text`, as UTF-8. Java's
+// strings may hold lone surrogates. Each is encoded like a character, so it equals only itself.
+bool TakeUnicodeEscape(ByteStream& stream, std::string& text) {
+  namespace utf = boost::locale::utf;
+  const std::string_view ahead = stream.Ahead(2 * kUnicodeEscapeBytes);
+  const auto first = ParseCodeUnit(ahead);
+  if (!first) return false;
+  const std::array<char16_t, 2> units = {
+      *first, ParseCodeUnit(ahead.substr(kUnicodeEscapeBytes)).value_or(0)};
+  const char16_t* next = units.data();
+  utf::code_point point = utf::utf_traits<char16_t>::decode(next, next + units.size());
+  if (point == utf::illegal) point = *first;
+  utf::utf_traits<char>::encode(point, std::back_inserter(text));
+  const std::size_t taken = point == *first ? kUnicodeEscapeBytes : 2 * kUnicodeEscapeBytes;
+  for (std::size_t i = 0; i < taken; ++i) stream.Get();
+  return true;
 }
 
 }  // namespace
@@ -143,6 +163,8 @@ bool EdnReader::Text(Edn& datum) {
   stream_.Get();
   datum.kind = Edn::Kind::kText;
   for (;;) {
+    if (datum.text.size() > kMaxTextBytes) return Fail("a string is longer than 16 MiB");
+    if (stream_.Peek() == '\\' && TakeUnicodeEscape(stream_, datum.text)) continue;
     const int byte = stream_.Get();
     if (byte < 0) {
       return Fail("the file is truncated: the string on line " + std::to_string(line) +
@@ -154,7 +176,6 @@ bool EdnReader::Text(Edn& datum) {
     } else {
       datum.text += static_cast<char>(byte);
     }
-    if (datum.text.size() > kMaxTextBytes) return Fail("a string is longer than 16 MiB");
   }
 }
 
@@ -183,25 +204,16 @@ bool EdnReader::Escape(std::string& text) {
       text += static_cast<char>(byte);
       return true;
     case 'u':
-      break;
+      return Fail("expected four hexadecimal digits after \\u");
     default:
       return Fail("a string has an unknown escape");
   }
-  std::string digits;
-  for (int i = 0; i < 4 && stream_.Peek() >= 0; ++i) digits += static_cast<char>(stream_.Get());
-  unsigned code = 0;
-  const char* end = digits.data() + digits.size();
-  const auto [stop, error] = std::from_chars(digits.data(), end, code, 16);
-  if (error != std::errc() || stop != end || digits.size() != 4) {
-    return Fail("expected four hexadecimal digits after \\u");
-  }
-  AppendUtf8(text, code);
-  return true;
 }
 
 bool EdnReader::Character(Edn& datum) {
-  stream_.Get();
   datum.kind = Edn::Kind::kText;
+  if (TakeUnicodeEscape(stream_, datum.text)) return true;
+  stream_.Get();
   if (stream_.Peek() < 0) return Fail("the file is truncated inside a character");
   datum.text += static_cast<char>(stream_.Get());
   datum.text += Token();

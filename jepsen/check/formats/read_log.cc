@@ -101,7 +101,6 @@ ReadResult ReadLog(ByteStream& stream, const ReadOptions& options) {
     if (!log.Line(line, stream.line_was_ended(), number)) return Malformed(number, log.error());
     if (log.size() > options.max_operations) return TooMany(number, options);
   }
-  if (!stream.error().empty()) return Malformed(stream.line_number(), stream.error());
   if (log.size() == 0) {
     return ReadError{ReadError::Kind::kEmpty, {}, 0, "the log has no operations"};
   }

@@ -520,7 +520,6 @@ ReadResult ReadQuorate(ByteStream& stream, const ReadOptions& options) {
       return TooMany(stream.line_number() - 1, options);
     }
   }
-  if (!stream.error().empty()) return Malformed(stream.line_number(), stream.error());
   if (const auto number = Repeated(history.operations)) {
     return Malformed(0, "two operations have the number " + std::to_string(*number));
   }

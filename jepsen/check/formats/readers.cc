@@ -66,10 +66,9 @@ void ApplyOptions(const ReadOptions& options, History& history) {
   }
 }
 
-ReadResult ReadRecognised(ByteStream& stream, const ReadOptions& options) {
-  switch (Recognise(stream.Ahead(kLookedAt))) {
+ReadResult ReadAs(Seen seen, ByteStream& stream, const ReadOptions& options) {
+  switch (seen) {
     case Seen::kNothing:
-      if (!stream.error().empty()) return Malformed(0, stream.error());
       return ReadError{
           ReadError::Kind::kEmpty, {}, 0, "the file is empty"};
     case Seen::kOwn:
@@ -92,6 +91,14 @@ ReadResult ReadRecognised(ByteStream& stream, const ReadOptions& options) {
   return Malformed(1,
                    "neither a history in JSON lines (jepsen/FORMAT.md), nor EDN, nor a log of "
                    "Jepsen's");
+}
+
+// A stream that fails ends early, so its error takes precedence over the reader's result.
+ReadResult ReadRecognised(ByteStream& stream, const ReadOptions& options) {
+  const Seen seen = Recognise(stream.Ahead(kLookedAt));
+  ReadResult result = ReadAs(seen, stream, options);
+  if (seen == Seen::kCompressed || stream.error().empty()) return result;
+  return Malformed(0, stream.error());
 }
 
 }  // namespace

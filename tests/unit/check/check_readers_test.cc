@@ -59,6 +59,46 @@ TEST(Edn, ReadsEachKindOfDatum) {
   EXPECT_TRUE(data[16].is_tuple);
 }
 
+std::string TextOf(std::string_view edn) {
+  ByteStream stream(edn);
+  EdnReader reader(stream);
+  Edn datum;
+  EXPECT_TRUE(reader.Next(datum)) << edn << ": " << reader.error();
+  return datum.text;
+}
+
+TEST(Edn, AnEscapedCharacterEqualsTheLiteralOne) {
+  EXPECT_EQ(TextOf(R"("\ud83d\ude00\uD83D\uDE00\u00e9")"), "\U0001f600\U0001f600\u00e9");
+  EXPECT_EQ(TextOf(R"(\u00e9)"), TextOf("\\\u00e9"));
+  EXPECT_EQ(TextOf(R"(\u)"), "u");
+  EXPECT_EQ(TextOf(R"("\\u00e9")"), R"(\u00e9)");
+}
+
+TEST(Edn, ALoneSurrogateEqualsOnlyItself) {
+  EXPECT_EQ(TextOf(R"("\ud83d")"), "\xed\xa0\xbd");
+  EXPECT_EQ(TextOf(R"("\ud83e\u0041")"), "\xed\xa0\xbe\x41");
+  EXPECT_EQ(TextOf(R"("\ude00\ud83d\n")"), "\xed\xb8\x80\xed\xa0\xbd\n");
+  EXPECT_EQ(TextOf(R"("\ud83d\ud83d\ude00")"), "\xed\xa0\xbd\U0001f600");
+}
+
+TEST(ReadStream, RejectsAZeroByteAnywhere) {
+  const std::string edn = "{:process 0, :type :invoke, :f :write, :value 3}\n";
+  const std::string log = "INFO  jepsen.util - 0\t:invoke\t:write\t3\n";
+  const std::string blank_lines(3'000'000, '\n');  // more than one block
+  for (const std::string& start : {kHeader, edn, log}) {
+    std::string utf16;
+    for (const char c : start) utf16 += {c, '\0'};
+    for (const std::string& text : {utf16, "\xff\xfe" + utf16}) {
+      EXPECT_TRUE(ErrorOf(text).starts_with(
+          "file: line 1 has a zero byte: if the file is UTF-16, convert it with iconv"))
+          << ErrorOf(text);
+    }
+    const std::string error = ErrorOf(start + blank_lines + '\0');
+    EXPECT_TRUE(error.starts_with("file: line 3000002 has a zero byte")) << error;
+  }
+  EXPECT_NE(ErrorOf(std::string("\x1f\x8b\x08\0", 4)).find("compressed"), std::string::npos);
+}
+
 TEST(Edn, SaysWhatIsWrong) {
   const std::pair<const char*, const char*> wrong[] = {
       {"[1 2", "truncated: the bracket [ on line 1"},
