@@ -7,7 +7,7 @@
 //   dns_lookup.h  host name lookup on a separate thread
 //   validation.h  the result type of validators
 //   mutex.h       a mutex with thread-safety annotations
-//   fnv.h, utf8.h
+//   fnv.h, hex.h, utf8.h, unicode_escape.h
 //
 // This file has the building blocks for parsing user input. All of its functions are thread-safe.
 #pragma once

@@ -6,11 +6,12 @@
 #include <string>
 #include <string_view>
 
+#include "client/common/hex.h"
+
 namespace quorate {
 
 // Returns $'...' in printable ASCII. No argument can contain a zero byte, so the word ends there.
 inline std::string EscapedShellWord(std::string_view bytes) {
-  constexpr std::string_view kHexDigits = "0123456789abcdef";
   std::string word = "$'";
   for (const char c : bytes.substr(0, bytes.find('\0'))) {
     const auto byte = static_cast<unsigned char>(c);
@@ -19,7 +20,7 @@ inline std::string EscapedShellWord(std::string_view bytes) {
     } else if (c == '\\') {
       word += "\\\\";
     } else if (byte < ' ' || byte > '~' || c == '\'') {
-      word.append("\\x").append({kHexDigits[byte / 16], kHexDigits[byte % 16]});
+      word.append("\\x").append(FormatHex(byte, 2));
     } else {
       word += c;
     }

@@ -1,6 +1,8 @@
 #include "client/proto/trace_context.h"
 
 #include <charconv>
+#include <cinttypes>
+#include <cstdio>
 
 namespace quorate::wire {
 namespace {
@@ -18,10 +20,6 @@ std::uint64_t ParseHexDigits(std::string_view digits) {
   std::uint64_t number = 0;
   std::from_chars(digits.data(), digits.data() + digits.size(), number, 16);
   return number;
-}
-
-void AppendHex(std::string& out, std::uint64_t number, std::size_t digits) {
-  while (digits-- > 0) out += "0123456789abcdef"[number >> (4 * digits) & 15];
 }
 
 bool MatchesPattern(std::string_view text) {
@@ -57,28 +55,19 @@ const char* ParseTraceparent(std::string_view text, TraceContext& out) {
 }
 
 std::string FormatTraceparent(const TraceContext& context) {
-  std::string text;
-  text.reserve(kPattern.size());
-  text += "00-";
-  AppendHex(text, context.trace_high, kWordDigits);
-  AppendHex(text, context.trace_low, kWordDigits);
-  text += '-';
-  AppendHex(text, context.span, kWordDigits);
-  text += '-';
-  AppendHex(text, context.flags, 2);
+  std::string text(kPattern.size(), '\0');
+  std::snprintf(text.data(), text.size() + 1, "00-%016" PRIx64 "%016" PRIx64 "-%016" PRIx64 "-%02x",
+                context.trace_high, context.trace_low, context.span, context.flags);
   return text;
 }
 
 std::string FormatTraceId(const TraceContext& context) {
-  std::string text;
-  AppendHex(text, context.trace_high, kWordDigits);
-  AppendHex(text, context.trace_low, kWordDigits);
-  return text;
+  return FormatSpanId(context.trace_high) + FormatSpanId(context.trace_low);
 }
 
 std::string FormatSpanId(std::uint64_t span) {
-  std::string text;
-  AppendHex(text, span, kWordDigits);
+  std::string text(kWordDigits, '\0');
+  std::snprintf(text.data(), text.size() + 1, "%016" PRIx64, span);
   return text;
 }
 

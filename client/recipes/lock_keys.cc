@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/common/fnv.h"
+#include "client/common/hex.h"
 #include "client/proto/limits.h"
 #include "client/recipes/calls.h"
 
@@ -33,11 +34,7 @@ std::string WaiterPrefix(std::string_view lock) {
 }
 
 std::string FormatTicket(std::uint64_t number) {
-  std::string digits(16, '0');
-  for (auto digit = digits.rbegin(); number != 0; ++digit, number /= 16) {
-    *digit = "0123456789abcdef"[number % 16];
-  }
-  return digits;
+  return FormatHex(number, 16);
 }
 
 LockKey ParseLockKey(std::string_view key) {

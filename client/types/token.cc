@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "client/common/fnv.h"
+#include "client/common/hex.h"
 #include "client/types/errors.h"
 
 namespace quorate {
@@ -39,7 +40,7 @@ std::string ToString(const Token& token) {
   add(token.term, 10);
   add(token.index, 10);
   const std::uint32_t check = Fnv1a32({text, end - 1});  // against typing errors, not forgers
-  for (int shift = 28; shift >= 0; shift -= 4) *end++ = "0123456789abcdef"[check >> shift & 15];
+  end += FormatHex(check, 8).copy(end, 8);
   return {text, end};
 }
 

@@ -1,10 +1,11 @@
 #include "src/flags/configuration.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <numeric>
 #include <utility>
 
+#include "client/common/hex.h"
+#include "client/common/unicode_escape.h"
 #include "src/flags/text_file.h"
 
 namespace quorate {
@@ -17,52 +18,18 @@ tl::unexpected<std::string> SyntaxError(std::string message) {
   return tl::make_unexpected(std::move(message));
 }
 
-// Consumes the letter of an escape and the hexadecimal digits after it.
-std::optional<std::uint16_t> ConsumeHexCode(std::string_view& text, std::size_t digits) {
-  const char* const first = text.data() + 1;
-  std::uint16_t code = 0;
-  if (text.size() <= digits ||
-      std::from_chars(first, first + digits, code, 16).ptr != first + digits)
-    return std::nullopt;
-  text.remove_prefix(1 + digits);
-  return code;
-}
-
-// Consumes "uHHHH". As in JSON, a character above U+FFFF is a pair of such escapes.
-std::optional<std::string> ConsumeUnicodeEscape(std::string_view& text) {
-  Utf16Decoder decoder(Encoding::kUtf16Big);
-  std::string character;
-  std::string_view rest = text;
-  for (;;) {
-    const std::optional<std::uint16_t> code = ConsumeHexCode(rest, 4);
-    if (!code) return std::nullopt;
-    const char bytes[] = {static_cast<char>(*code >> 8), static_cast<char>(*code)};
-    if (!decoder.Decode({bytes, sizeof(bytes)}, character)) return std::nullopt;
-    if (decoder.complete()) break;
-    if (!rest.starts_with("\\u")) return std::nullopt;
-    rest.remove_prefix(1);
-  }
-  text = rest;
-  return character;
-}
-
-// Consumes the text after a backslash. An unknown escape is kept literally, with its backslash.
+// `text` starts with a backslash. An unknown escape is kept literally.
 void ConsumeEscape(std::string_view& text, std::string& out) {
+  if (TakeUnicodeEscape(text, out)) return;
+  text.remove_prefix(1);
   const char kind = text.empty() ? '\0' : text.front();
   if (const std::size_t known = kEscapes.find(kind); known != std::string_view::npos) {
     out += kEscaped[known];
     return text.remove_prefix(1);
   }
-  if (kind == 'x') {
-    if (const auto byte = ConsumeHexCode(text, 2)) {
-      out += static_cast<char>(*byte);
-      return;
-    }
-  } else if (kind == 'u') {
-    if (const auto character = ConsumeUnicodeEscape(text)) {
-      out += *character;
-      return;
-    }
+  if (const auto byte = kind == 'x' ? ParseHexPrefix<std::uint8_t>(text.substr(1)) : std::nullopt) {
+    out += static_cast<char>(*byte);
+    return text.remove_prefix(3);
   }
   out += '\\';
 }
@@ -75,13 +42,13 @@ std::optional<std::string> ConsumeQuoted(std::string_view& text) {
   text.remove_prefix(1);
   while (!text.empty()) {
     const char c = text.front();
-    text.remove_prefix(1);
-    if (c == quote) return value;
     if (c == '\\' && quote == '"') {
       ConsumeEscape(text, value);
-    } else {
-      value += c;
+      continue;
     }
+    text.remove_prefix(1);
+    if (c == quote) return value;
+    value += c;
   }
   return std::nullopt;
 }
@@ -281,9 +248,7 @@ std::string FormatSetting(const std::string& key, std::string_view value) {
     if (escape != std::string_view::npos) {
       line += {'\\', kEscapes[escape]};
     } else if (length == 0 || c < ' ' || c == 0x7f) {
-      char code[5];
-      std::snprintf(code, sizeof(code), "\\x%02x", c);
-      line += code;
+      line += "\\x" + FormatHex(c, 2);
     } else {
       line += value.substr(0, length);
     }

@@ -2,7 +2,11 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
+#include <boost/locale/utf.hpp>
 #include <cstdio>
+#include <cstring>
+#include <utility>
 
 namespace quorate {
 namespace {
@@ -17,49 +21,6 @@ constexpr std::array kCompressions = {
     Compression{0, "\x04\x22\x4d\x18"sv, "lz4", "lz4 -dc"},
     Compression{0, "PK\x03\x04"sv, "zip", "unzip -p"},
 };
-
-constexpr std::size_t kSampleBytes = 4096;
-
-void AppendUtf8(std::uint32_t code_point, std::string& out) {
-  const auto append_continuation = [&](int shift) {
-    out.push_back(static_cast<char>(0x80 | (code_point >> shift & 0x3f)));
-  };
-  if (code_point < 0x80) {
-    out.push_back(static_cast<char>(code_point));
-  } else if (code_point < 0x800) {
-    out.push_back(static_cast<char>(0xc0 | code_point >> 6));
-    append_continuation(0);
-  } else if (code_point < 0x10000) {
-    out.push_back(static_cast<char>(0xe0 | code_point >> 12));
-    append_continuation(6);
-    append_continuation(0);
-  } else {
-    out.push_back(static_cast<char>(0xf0 | code_point >> 18));
-    append_continuation(12);
-    append_continuation(6);
-    append_continuation(0);
-  }
-}
-
-bool IsPrintable(char c) {
-  const auto byte = static_cast<unsigned char>(c);
-  return (byte >= 0x20 && byte != 0x7f) || byte == '\t' || byte == '\n' || byte == '\r';
-}
-
-// Without a BOM, UTF-16 shows in the zero high bytes of ASCII characters, which UTF-8 text lacks.
-// Requiring several of them and only printable characters keeps binary data from matching.
-bool LooksLikeUtf16(std::string_view head, Encoding encoding) {
-  head = head.substr(0, std::min(head.size(), kSampleBytes) & ~std::size_t{1});
-  const std::size_t upper = encoding == Encoding::kUtf16Big ? 0 : 1;
-  std::size_t ascii = 0;
-  for (std::size_t i = 0; i < head.size(); i += 2) {
-    if (head[i + 1 - upper] == '\0' && head[i + upper] == '\0') return false;
-    if (head[i + upper] == '\0') ++ascii;
-  }
-  std::string text;
-  return ascii >= 3 && ascii * 8 >= head.size() / 2 && Utf16Decoder(encoding).Decode(head, text) &&
-         std::all_of(text.begin(), text.end(), IsPrintable);
-}
 
 // Converts \r\n to \n. If the text has no \n at all, converts \r instead.
 void NormalizeLineEndings(std::string& text) {
@@ -93,6 +54,9 @@ tl::expected<DecodedText, std::string> DecodeText(std::string_view bytes) {
     }
   }
   NormalizeLineEndings(decoded.text);
+  if (auto valid = ValidateNoZeroByte(decoded.text); !valid) {
+    return tl::make_unexpected(std::move(valid.error()));
+  }
   const std::size_t invalid = FindInvalidUtf8(decoded.text);
   if (invalid != std::string::npos) {
     const auto line = 1 + std::count(decoded.text.begin(),
@@ -115,10 +79,16 @@ tl::expected<DetectedEncoding, std::string> DetectEncoding(std::string_view head
   if (head.starts_with("\xef\xbb\xbf")) return DetectedEncoding{Encoding::kUtf8, 3};
   if (head.starts_with("\xff\xfe")) return DetectedEncoding{Encoding::kUtf16Little, 2};
   if (head.starts_with("\xfe\xff")) return DetectedEncoding{Encoding::kUtf16Big, 2};
-  for (const Encoding encoding : {Encoding::kUtf16Little, Encoding::kUtf16Big}) {
-    if (LooksLikeUtf16(head, encoding)) return DetectedEncoding{encoding, 0};
-  }
   return DetectedEncoding{};
+}
+
+Validation<> ValidateNoZeroByte(std::string_view text, std::uint64_t first_line) {
+  const std::size_t zero = text.find('\0');
+  if (zero == std::string_view::npos) return {};
+  const auto newlines = static_cast<std::uint64_t>(std::ranges::count(text.substr(0, zero), '\n'));
+  return tl::make_unexpected("has a zero byte on line " + std::to_string(first_line + newlines) +
+                             ": if it is UTF-16, convert it with iconv -f UTF-16 -t UTF-8 (or -f "
+                             "UTF-16BE if it is big-endian)");
 }
 
 const Compression* FindCompression(std::string_view head) {
@@ -131,29 +101,21 @@ const Compression* FindCompression(std::string_view head) {
 }
 
 bool Utf16Decoder::Decode(std::string_view bytes, std::string& out) {
-  for (const char c : bytes) {
-    const auto byte = static_cast<unsigned char>(c);
-    if (!pending_byte_) {
-      pending_byte_ = byte;
-      continue;
-    }
-    const std::uint32_t unit =
-        big_endian_ ? *pending_byte_ << 8 | byte : byte << 8 | *pending_byte_;
-    pending_byte_.reset();
-    if (!Add(unit, out)) return false;
+  namespace utf = boost::locale::utf;
+  pending_ += bytes;
+  std::u16string units(pending_.size() / 2, u'\0');
+  std::memcpy(units.data(), pending_.data(), 2 * units.size());
+  if (big_endian_ != (std::endian::native == std::endian::big)) {
+    for (char16_t& unit : units) unit = std::rotl<std::uint16_t>(unit, 8);
   }
-  return true;
-}
-
-bool Utf16Decoder::Add(std::uint32_t unit, std::string& out) {
-  const bool low = unit >= 0xdc00 && unit < 0xe000;
-  if (low != (high_surrogate_ != 0)) return false;
-  if (unit >= 0xd800 && unit < 0xdc00) {
-    high_surrogate_ = unit;
-    return true;
+  auto decoded = units.begin();
+  for (auto next = decoded;; decoded = next) {
+    const utf::code_point point = utf::utf_traits<char16_t>::decode(next, units.end());
+    if (point == utf::illegal) return false;
+    if (point == utf::incomplete) break;
+    AppendUtf8(out, point);
   }
-  AppendUtf8(low ? 0x10000 + ((high_surrogate_ - 0xd800) << 10) + (unit - 0xdc00) : unit, out);
-  high_surrogate_ = 0;
+  pending_.erase(0, 2 * static_cast<std::size_t>(decoded - units.begin()));
   return true;
 }
 

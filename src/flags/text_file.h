@@ -1,16 +1,17 @@
 // Converts text files that users supply, such as configuration files and imports, to UTF-8 with \n
 // line endings and no byte-order mark (BOM). Compressed files and UTF-32 are recognised by their
-// first bytes and rejected.
+// first bytes and rejected. Only a BOM selects UTF-16. Text with a zero byte is rejected, because
+// it is probably UTF-16 without one.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <tl/expected.hpp>
 
 #include "client/common/utf8.h"
+#include "client/common/validation.h"
 
 namespace quorate {
 
@@ -33,9 +34,11 @@ struct DetectedEncoding {
   std::size_t bom_bytes = 0;
 };
 
-// `head` is the start of the file, and a few KiB are enough. UTF-16 is recognised even without a
-// BOM. The error has the same form as that of DecodeText().
+// `head` is the start of the file. The error has the same form as that of DecodeText().
 tl::expected<DetectedEncoding, std::string> DetectEncoding(std::string_view head);
+
+// Rejects decoded text that contains a zero byte. `first_line` is the number of its first line.
+Validation<> ValidateNoZeroByte(std::string_view text, std::uint64_t first_line = 1);
 
 struct Compression {
   std::size_t magic_offset;
@@ -55,14 +58,11 @@ class Utf16Decoder {
   // Appends to `out`. Returns false if the input is not valid UTF-16.
   bool Decode(std::string_view bytes, std::string& out);
   // Whether the input so far ends at a character boundary.
-  bool complete() const { return !pending_byte_ && high_surrogate_ == 0; }
+  bool complete() const { return pending_.empty(); }
 
  private:
-  bool Add(std::uint32_t unit, std::string& out);
-
   bool big_endian_;
-  std::optional<unsigned char> pending_byte_;  // The first byte of an incomplete code unit.
-  std::uint32_t high_surrogate_ = 0;           // Non-zero while its low surrogate is missing.
+  std::string pending_;  // The bytes of an incomplete character.
 };
 
 inline constexpr std::string_view kInvalidUtf8Hint =

@@ -1,5 +1,7 @@
 #include "src/format/base64.h"
 
+#include <openssl/evp.h>
+
 #include <array>
 #include <cstdint>
 
@@ -28,18 +30,10 @@ std::string_view WithoutPadding(std::string_view text) {
 }  // namespace
 
 std::string EncodeBase64(std::string_view in) {
-  std::string out((in.size() + 2) / 3 * 4, '=');
-  char* to = out.data();
-  const auto encode = [&](std::size_t bytes) {
-    std::uint32_t group = 0;
-    for (std::size_t i = 0; i < bytes; ++i) {
-      group |= std::uint32_t{static_cast<unsigned char>(in[i])} << (16 - 8 * i);
-    }
-    for (std::size_t i = 0; i <= bytes; ++i) *to++ = kDigits[group >> (18 - 6 * i) & 63];
-    in.remove_prefix(bytes);
-  };
-  while (in.size() >= 3) encode(3);
-  if (!in.empty()) encode(in.size());
+  std::string out((in.size() + 2) / 3 * 4, '\0');
+  // OpenSSL also writes a final zero byte, where the string has its own.
+  EVP_EncodeBlock(reinterpret_cast<unsigned char*>(out.data()),
+                  reinterpret_cast<const unsigned char*>(in.data()), static_cast<int>(in.size()));
   return out;
 }
 

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <cstring>
 
+#include "client/common/hex.h"
 #include "client/common/utf8.h"
 
 namespace quorate {
@@ -39,18 +40,7 @@ constexpr std::array kInvisibleRanges = {
     CodePointRange{0xe0000, 0xe0fff},  // tags and variation selectors
 };
 
-// `sequence` is one valid UTF-8 sequence.
-char32_t DecodeCodePoint(std::string_view sequence) {
-  const auto first = static_cast<unsigned char>(sequence[0]);
-  char32_t point = sequence.size() == 1 ? first : first & (0x7fu >> sequence.size());
-  for (const char next : sequence.substr(1)) {
-    point = point << 6 | (static_cast<unsigned char>(next) & 0x3f);
-  }
-  return point;
-}
-
-bool IsInvisible(std::string_view sequence) {
-  const char32_t point = DecodeCodePoint(sequence);
+bool IsInvisible(char32_t point) {
   const auto* const range =
       std::lower_bound(kInvisibleRanges.begin(), kInvisibleRanges.end(), point,
                        [](const CodePointRange& one, char32_t value) { return one.last < value; });
@@ -69,9 +59,8 @@ using ReplacementTable = std::array<Replacement, 256>;
 
 // Each of `named` becomes a backslash and its letter. Other bytes outside [' ', last_plain] become
 // `prefix` and two hex digits.
-constexpr ReplacementTable MakeReplacements(std::string_view named, std::string_view letters,
-                                            std::string_view prefix, std::size_t last_plain) {
-  constexpr std::string_view kHexDigits = "0123456789abcdef";
+ReplacementTable MakeReplacements(std::string_view named, std::string_view letters,
+                                  std::string_view prefix, std::size_t last_plain) {
   ReplacementTable table;
   for (std::size_t byte = 0; byte < table.size(); ++byte) {
     const auto add = [&entry = table[byte]](char c) { entry.text[entry.size++] = c; };
@@ -82,17 +71,11 @@ constexpr ReplacementTable MakeReplacements(std::string_view named, std::string_
       add(static_cast<char>(byte));
     } else {
       for (const char c : prefix) add(c);
-      add(kHexDigits[byte / 16]);
-      add(kHexDigits[byte % 16]);
+      for (const char c : FormatHex(byte, 2)) add(c);
     }
   }
   return table;
 }
-
-constexpr ReplacementTable kLineReplacements =
-    MakeReplacements(kEscapedCharacters, kEscapeLetters, "\\x", '~');
-constexpr ReplacementTable kJsonReplacements =
-    MakeReplacements("\"\\\b\t\n\f\r", "\"\\btnfr", "\\u00", 0xff);
 
 constexpr std::size_t kRunBytes = 16;
 
@@ -145,7 +128,8 @@ std::size_t VisibleSequenceLength(std::string_view text) {
   };
   if (text.size() < 2 || ((byte(0) << 8 | byte(1)) & 0xc0c0) != 0xc080) return 0;
   const std::size_t length = Utf8SequenceLength(text);
-  return length == 0 || IsInvisible(text.substr(0, length)) ? 0 : length;
+  const char* next = text.data();
+  return length == 0 || IsInvisible(Utf8Traits::decode_valid(next)) ? 0 : length;
 }
 
 }  // namespace
@@ -157,7 +141,9 @@ std::string Escape(std::string_view bytes) {
 }
 
 void AppendEscaped(std::string& out, std::string_view bytes) {
-  AppendReplaced(out, bytes, kLineReplacements, '\\',
+  static const ReplacementTable kReplacements =
+      MakeReplacements(kEscapedCharacters, kEscapeLetters, "\\x", '~');
+  AppendReplaced(out, bytes, kReplacements, '\\',
                  [](std::string_view rest) { return VisibleSequenceLength(rest); });
 }
 
@@ -170,7 +156,9 @@ void AppendEscapedRecord(std::string& out, std::string_view key, std::string_vie
 
 bool AppendJsonEscaped(std::string& out, std::string_view text) {
   if (FindInvalidUtf8(text) != std::string_view::npos) return false;
-  AppendReplaced(out, text, kJsonReplacements, '"', [](std::string_view) { return 0U; });
+  static const ReplacementTable kReplacements =
+      MakeReplacements("\"\\\b\t\n\f\r", "\"\\btnfr", "\\u00", 0xff);
+  AppendReplaced(out, text, kReplacements, '"', [](std::string_view) { return 0U; });
   return true;
 }
 

@@ -1,23 +1,12 @@
 // Reads the escape sequences that Escape() writes.
 #include <algorithm>
-#include <array>
 #include <cstdint>
 
+#include "client/common/hex.h"
 #include "src/format/escape.h"
 
 namespace quorate {
 namespace {
-
-// -1 for the characters that are not hexadecimal digits.
-constexpr std::array<std::int16_t, 256> kHexValues = [] {
-  std::array<std::int16_t, 256> values{};
-  values.fill(-1);
-  for (std::int16_t value = 0; value < 16; ++value) {
-    values[static_cast<unsigned char>("0123456789abcdef"[value])] = value;
-    values[static_cast<unsigned char>("0123456789ABCDEF"[value])] = value;
-  }
-  return values;
-}();
 
 struct EscapeSequence {
   char byte = '\\';
@@ -27,10 +16,9 @@ struct EscapeSequence {
 // `text` starts with a backslash.
 inline EscapeSequence ParseEscapeSequence(std::string_view text) {
   if (text.size() >= 4 && text[1] == 'x') {
-    const int high = kHexValues[static_cast<unsigned char>(text[2])];
-    const int low = kHexValues[static_cast<unsigned char>(text[3])];
-    if (high < 0 || low < 0) return {};
-    return {static_cast<char>(high << 4 | low), 4};
+    const auto byte = ParseHexPrefix<std::uint8_t>(text.substr(2));
+    if (!byte) return {};
+    return {static_cast<char>(*byte), 4};
   }
   switch (text.size() > 1 ? text[1] : '\0') {
     case '\\':

@@ -1,6 +1,7 @@
 #include "storage/log/segment.h"
 
 #include <algorithm>
+#include <charconv>
 #include <cstdio>
 
 #include "base/little_endian.h"
@@ -8,7 +9,6 @@
 namespace quorate::storage {
 namespace {
 
-constexpr std::string_view kSuffix = ".log";
 constexpr std::size_t kFixedHeaderBytes = 64;
 
 // Zeros are synced piece by piece: the log writer's own syncs queue behind the piece under way.
@@ -75,14 +75,9 @@ std::string SegmentName(std::uint32_t sequence) {
 }
 
 std::optional<std::uint32_t> ParseSegmentName(std::string_view name) {
-  if (name.size() != 8 + kSuffix.size() || name.substr(8) != kSuffix) return std::nullopt;
   std::uint32_t sequence = 0;
-  for (char c : name.substr(0, 8)) {
-    const std::size_t digit = std::string_view("0123456789abcdef").find(c);
-    if (digit == std::string_view::npos) return std::nullopt;
-    sequence = sequence << 4 | static_cast<std::uint32_t>(digit);
-  }
-  if (sequence == 0) return std::nullopt;
+  std::from_chars(name.data(), name.data() + name.size(), sequence, 16);
+  if (sequence == 0 || name != SegmentName(sequence)) return std::nullopt;
   return sequence;
 }
 

@@ -4,6 +4,7 @@
 
 #include "client/tls/pem_file.h"
 #include "src/flags/kept_input.h"
+#include "src/flags/text_file.h"
 #include "src/format/input_limits.h"
 
 namespace quorate::tools {
@@ -21,6 +22,9 @@ Parsed<std::string> ReadSecret(const std::string& path) {
     return tl::make_unexpected("the first line of " + path +
                                " is too long: a password is limited to " +
                                std::to_string(input_limits::kMaxSecretBytes) + " bytes");
+  }
+  if (const auto valid = ValidateNoZeroByte(secret); !valid) {
+    return tl::make_unexpected(path + " " + valid.error());
   }
   if (secret.empty() || file.bad()) {
     return tl::make_unexpected(path + " cannot be read, or its first line is empty");

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/common/etcd_limits.h"
+#include "client/common/hex.h"
 #include "src/flags/text_file.h"
 #include "src/format/base64.h"
 #include "src/format/escape.h"
@@ -36,10 +37,7 @@ std::string PrefixQuotes(std::string_view text, char prefix) {
 // Like Escape(), but also escapes a printable first byte.
 std::string EscapeWithFirstByte(std::string_view bytes) {
   if (bytes.empty()) return "";
-  constexpr std::string_view kDigits = "0123456789abcdef";
-  const auto first = static_cast<unsigned char>(bytes[0]);
-  return std::string{'\\', 'x', kDigits[first / 16], kDigits[first % 16]}.append(
-      Escape(bytes.substr(1)));
+  return "\\x" + FormatHex(static_cast<unsigned char>(bytes[0]), 2) + Escape(bytes.substr(1));
 }
 
 class LineWriter : public RecordWriter {

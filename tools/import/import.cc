@@ -120,8 +120,8 @@ std::optional<std::string> ComplaintOf(const Settings& settings, Source& source,
            (packed->name == "zip" ? " (if it is a spreadsheet, save it as CSV): " : ": ") +
            DecompressingCommand(*packed, arguments) + settings.ConnectionWords();
   }
-  if (!source.encoding_error().empty()) return file + " " + source.encoding_error();
   if (const auto foreign = DescribeUnsupportedFormat(head.text)) return file + " " + *foreign;
+  if (!source.encoding_error().empty()) return file + " " + source.encoding_error();
   if (head.text.empty() && source.error() == 0 && format != nullptr && !format->may_be_empty) {
     return file + " is empty: check whether the command that produced it failed";
   }
@@ -147,7 +147,7 @@ class Import {
   const ImportArguments& arguments_;
   InputFile file_;
   Vestibule vestibule_{[this](Record record) { return Write(std::move(record)); }};
-  RecordSink intake_{[this](Record record) { return vestibule_.Take(std::move(record)); },
+  RecordSink intake_{[this](Record record) { return source_.intact() && vestibule_.Take(std::move(record)); },
                      arguments_.omit_attached};
   Source source_{file_.descriptor(), [this] { vestibule_.Open(); }};
   const Format* format_ = nullptr;
@@ -224,9 +224,11 @@ ExitCode Import::Run(Interrupt& interrupt) {
   }
   // A read of stdin may never return: the second Ctrl-C ends that.
   interrupt.SetHandler([this] { writer_.Stop(); });
-  if (Begin()) format_->read(source_, intake_, Options());
-  if (!source_.encoding_error().empty()) {
-    intake_.Fail(0, NameOfInput(arguments_.file) + " " + source_.encoding_error());
+  if (Begin()) {
+    format_->read(source_, intake_, Options());
+    if (!source_.encoding_error().empty()) {
+      intake_.ReplaceFailure(NameOfInput(arguments_.file) + " " + source_.encoding_error());
+    }
   }
   if (intake_.failure().empty() && source_.error() == 0 && intake_.accepted() + intake_.skipped() == 0) {
     intake_.Warn(0, NameOfInput(arguments_.file) + " has no records to import: if that is unexpected, check the command that produced it");

@@ -1,8 +1,8 @@
 // Reads Java .properties files by the rules of java.util.Properties.load(). An entry that is not
 // valid UTF-8 is read as ISO-8859-1.
 #include <algorithm>
-#include <charconv>
 
+#include "client/common/unicode_escape.h"
 #include "tools/import/format.h"
 
 namespace quorate::tools {
@@ -39,29 +39,10 @@ std::optional<std::string> ReadPropertyEntry(Source& source) {
   }
 }
 
-bool DecodeCodeUnit(Utf16Decoder& decoder, unsigned unit, std::string& out) {
-  return decoder.Decode(std::string{static_cast<char>(unit >> 8), static_cast<char>(unit)}, out);
-}
-
 std::string Latin1ToUtf8(std::string_view bytes) {
-  Utf16Decoder decoder(Encoding::kUtf16Big);
   std::string text;
-  for (const char byte : bytes) DecodeCodeUnit(decoder, static_cast<unsigned char>(byte), text);
+  for (const char byte : bytes) AppendUtf8(text, static_cast<unsigned char>(byte));
   return text;
-}
-
-// Moves a run of \uXXXX escapes from `text` to `out`. Returns false if one is malformed.
-bool TakeUnicodeEscapes(std::string_view& text, std::string& out) {
-  constexpr std::size_t kLength = 6;
-  Utf16Decoder decoder(Encoding::kUtf16Big);
-  for (; text.starts_with("\\u"); text.remove_prefix(kLength)) {
-    if (text.size() < kLength) return false;
-    const char* end = text.data() + kLength;
-    unsigned unit = 0;
-    if (std::from_chars(text.data() + 2, end, unit, 16).ptr != end) return false;
-    if (!DecodeCodeUnit(decoder, unit, out)) return false;
-  }
-  return decoder.complete();
 }
 
 std::optional<std::string> UnescapeProperty(std::string_view text) {
@@ -70,7 +51,7 @@ std::optional<std::string> UnescapeProperty(std::string_view text) {
   std::string out;
   while (!text.empty()) {
     if (text.starts_with("\\u")) {
-      if (!TakeUnicodeEscapes(text, out)) return std::nullopt;
+      if (!TakeUnicodeEscape(text, out)) return std::nullopt;
     } else if (text.size() > 1 && text[0] == '\\') {
       const std::size_t at = kEscaped.find(text[1]);
       out += at == std::string_view::npos ? text[1] : kMeant[at];

@@ -45,6 +45,8 @@ class RecordSink {
   void WarnIfNotUtf8(std::uint64_t line, std::string_view text);
   // Records an error after which the rest of the input cannot be read. Keeps only the first one.
   void Fail(std::uint64_t line, const std::string& reason);
+  // Records an error of the input itself, which may have caused the first one.
+  void ReplaceFailure(const std::string& reason) { failure_ = reason; }
 
   std::uint64_t accepted() const { return accepted_; }
   std::uint64_t skipped() const { return skipped_; }  // invalid and unsupported records

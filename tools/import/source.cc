@@ -32,8 +32,7 @@ void Source::Open() {
   while (raw_.size() < kHeadBytes && (raw_.empty() || HasMoreWithin(kIdleMs))) {
     if (!ReadSome(raw_)) break;
   }
-  const auto opening = DetectEncoding(raw_.starts_with(kCsvExportHeader) ? kCsvExportHeader
-                                                                         : std::string_view(raw_));
+  const auto opening = DetectEncoding(raw_);
   if (!opening) {
     encoding_error_ = opening.error();
     compression_ = FindCompression(raw_);
@@ -42,6 +41,7 @@ void Source::Open() {
   }
   if (opening->encoding != Encoding::kUtf8) decoder_.emplace(opening->encoding);
   Decode(std::string_view(raw_).substr(opening->bom_bytes));
+  is_csv_export_ = block_.starts_with(kCsvExportHeader.substr(0, kCsvExportHeader.find('\n')));
   cr_line_ends_ = block_.find('\n') == std::string::npos && block_.find('\r') != std::string::npos;
   FinishBlock();
 }
@@ -66,6 +66,11 @@ bool Source::Fill() {
 void Source::FinishBlock() {
   if (cr_line_ends_) std::replace(block_.begin(), block_.end(), '\r', '\n');
   if (!block_.empty()) inside_line_ = block_.back() != '\n';
+  if (is_csv_export_) return;
+  if (const auto valid = ValidateNoZeroByte(block_, line_); !valid) {
+    encoding_error_ = valid.error();
+    ended_ = true;
+  }
 }
 
 bool Source::HasMoreWithin(int wait_ms) const {
@@ -95,7 +100,7 @@ void Source::Decode(std::string_view raw) {
     return;
   }
   if (decoder_->Decode(raw, block_) && (!ended_ || decoder_->complete())) return;
-  encoding_error_ = "the input starts as UTF-16 but contains invalid UTF-16, so it may be corrupt";
+  encoding_error_ = "starts as UTF-16 but contains invalid UTF-16, so it may be corrupt";
   ended_ = true;
 }
 

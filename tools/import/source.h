@@ -59,6 +59,8 @@ class Source {
   int error() const { return error_; }
   // Why the input cannot be decoded as text, phrased to follow the file name. Empty if it can.
   const std::string& encoding_error() const { return encoding_error_; }
+  // False after either kind of error. The remaining bytes may then end inside a record.
+  bool intact() const { return error_ == 0 && encoding_error_.empty(); }
   // The compression format if the input is compressed, and null otherwise.
   const Compression* compression() const { return compression_; }
 
@@ -76,8 +78,9 @@ class Source {
   bool open_ = false;
   bool ended_ = false;
   std::optional<Utf16Decoder> decoder_;
-  bool cr_line_ends_ = false;  // lines end with \r alone
-  bool inside_line_ = false;   // at the end of the last block
+  bool is_csv_export_ = false;  // its cells may hold zero bytes
+  bool cr_line_ends_ = false;   // lines end with \r alone
+  bool inside_line_ = false;    // at the end of the last block
   std::string raw_;
   std::string block_;
   std::size_t begin_ = 0;

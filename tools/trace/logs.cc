@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "src/flags/text_file.h"
 #include "tools/common/command.h"
 #include "tools/common/output.h"
 #include "tools/trace/merged_logs.h"
@@ -43,6 +44,11 @@ ExitCode PrintMergedLogs(const std::vector<std::string>& files) {
       return kExitOther;
     }
     logs.push_back(ParseNodeLog(*text));
+    // A power failure or a rotation can leave zero bytes between the lines of a readable log.
+    if (const auto valid = ValidateNoZeroByte(*text); !valid && logs.back().node == 0) {
+      PrintError(path + " " + valid.error());
+      return kExitOther;
+    }
   }
   EstimateClockOffsets(logs);
   for (const NodeLog& log : logs) {

@@ -1,18 +1,17 @@
 #include "client/testing/faults/calls.h"
 
-#include <charconv>
+#include "client/common/hex.h"
 
 namespace quorate::testing::internal {
 
 std::string Printable(std::string_view bytes, std::size_t max_bytes) {
-  constexpr std::string_view kDigits = "0123456789abcdef";
   std::string text;
   for (const char c : bytes.substr(0, max_bytes)) {
     const auto byte = static_cast<unsigned char>(c);
     if (byte >= ' ' && byte <= '~') {
       text += c;
     } else {
-      text.append("\\x").append(1, kDigits[byte / 16]).append(1, kDigits[byte % 16]);
+      text.append("\\x").append(FormatHex(byte, 2));
     }
   }
   return bytes.size() > max_bytes ? text + "..." : text;
@@ -21,13 +20,10 @@ std::string Printable(std::string_view bytes, std::size_t max_bytes) {
 std::string DecodePercent(std::string_view text) {
   std::string bytes;
   for (std::size_t at = 0; at < text.size(); ++at) {
-    const std::string_view digits = text.substr(at + 1, 2);
-    unsigned char byte = 0;
-    const bool is_escape =
-        text[at] == '%' && digits.size() == 2 &&
-        std::from_chars(digits.begin(), digits.end(), byte, 16).ptr == digits.end();
-    bytes += is_escape ? static_cast<char>(byte) : text[at];
-    if (is_escape) at += digits.size();
+    const auto byte =
+        text[at] == '%' ? ParseHexPrefix<std::uint8_t>(text.substr(at + 1)) : std::nullopt;
+    bytes += byte ? static_cast<char>(*byte) : text[at];
+    if (byte) at += 2;
   }
   return bytes;
 }

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "client/common/hex.h"
 #include "client/common/parse.h"
 #include "client/testing/faults/calls.h"
 
@@ -9,14 +10,13 @@ namespace quorate::testing::internal {
 namespace {
 
 std::string EncodePercent(std::string_view bytes) {
-  constexpr std::string_view kDigits = "0123456789ABCDEF";
   std::string text;
   for (const char c : bytes) {
     const auto byte = static_cast<unsigned char>(c);
     if ((c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '-' && c <= '9') || c == '_') {
       text += c;
     } else {
-      text += {'%', kDigits[byte / 16], kDigits[byte % 16]};
+      text += PercentEscape(byte);
     }
   }
   return text;

@@ -1,37 +1,11 @@
 #include "client/testing/relay/json_view.h"
 
 #include <algorithm>
-#include <charconv>
 
 #include "client/common/parse.h"
+#include "client/common/unicode_escape.h"
 
 namespace quorate::testing::internal {
-namespace {
-
-std::uint32_t TakeCodeUnit(std::string_view& text) {
-  const std::string_view digits = text.substr(0, 4);
-  std::uint32_t unit = 0;
-  std::from_chars(digits.data(), digits.data() + digits.size(), unit, 16);
-  text.remove_prefix(digits.size());
-  return unit;
-}
-
-// `text` follows a backslash and a "u". Returns UTF-8.
-std::string TakeCodePoint(std::string_view& text) {
-  std::uint32_t point = TakeCodeUnit(text);
-  if ((point & 0xfc00) == 0xd800 && text.starts_with("\\u")) {  // a surrogate pair
-    text.remove_prefix(2);
-    point = 0x10000 + ((point & 0x3ff) << 10) + (TakeCodeUnit(text) & 0x3ff);
-  }
-  if (point < 0x80) return {static_cast<char>(point)};
-  const int following = point < 0x800 ? 1 : point < 0x10000 ? 2 : 3;
-  std::string bytes{static_cast<char>((0xff80U >> following) | (point >> (6 * following)))};
-  for (int left = following - 1; left >= 0; --left)
-    bytes += static_cast<char>(0x80 | ((point >> (6 * left)) & 0x3f));
-  return bytes;
-}
-
-}  // namespace
 
 JsonView::JsonView(std::string_view text) {
   constexpr std::string_view kSpace = " \t\r\n";
@@ -45,15 +19,12 @@ std::string JsonView::Text() const {
   if (!text_.starts_with('"')) return std::string(text_);
   std::string bytes;
   for (std::string_view rest = text_.substr(1, text_.size() - 2); !rest.empty();) {
+    if (TakeUnicodeEscape(rest, bytes)) continue;
     const bool is_escape = rest.size() > 1 && rest.front() == '\\';
     const char c = rest[is_escape ? 1 : 0];
     rest.remove_prefix(is_escape ? 2 : 1);
-    if (is_escape && c == 'u') {
-      bytes += TakeCodePoint(rest);
-    } else {
-      bytes +=
-          is_escape && kLetters.find(c) != std::string_view::npos ? kControls[kLetters.find(c)] : c;
-    }
+    bytes +=
+        is_escape && kLetters.find(c) != std::string_view::npos ? kControls[kLetters.find(c)] : c;
   }
   return bytes;
 }

@@ -6,6 +6,8 @@
 #include <cctype>
 #include <cstdlib>
 
+#include "client/common/hex.h"
+
 namespace quorate::workload::http {
 namespace {
 
@@ -36,14 +38,13 @@ std::string Reply::Header(const std::string& name) const {
 }
 
 std::string PercentEncoded(std::string_view text) {
-  constexpr std::string_view kDigits = "0123456789ABCDEF";
   std::string encoded;
   for (const char letter : text) {
     const auto byte = static_cast<unsigned char>(letter);
     if (std::isalnum(byte) != 0 || letter == '/' || letter == '-') {
       encoded += letter;
     } else {
-      encoded += {'%', kDigits[byte / 16], kDigits[byte % 16]};
+      encoded += PercentEscape(byte);
     }
   }
   return encoded;

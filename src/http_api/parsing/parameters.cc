@@ -4,6 +4,7 @@
 #include <array>
 #include <set>
 
+#include "client/common/hex.h"
 #include "src/format/arguments.h"
 #include "src/http_api/message/message.h"
 
@@ -90,13 +91,6 @@ constexpr std::array kParameters = std::to_array<Parameter>({
     {"range", [](auto& out, const auto& text) { return ReadSwitch(out.as_range, text); }},
 });
 
-int HexDigit(char c) {
-  if (c >= '0' && c <= '9') return c - '0';
-  if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-  if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-  return -1;
-}
-
 // HTML forms encode a space as a plus sign, and a plus sign as %2B.
 std::optional<std::string> DecodeQueryComponent(std::string_view text) {
   std::string with_spaces(text);
@@ -146,11 +140,9 @@ std::optional<std::string> DecodePercent(std::string_view text) {
       out.push_back(text[at]);
       continue;
     }
-    if (at + 2 >= text.size()) return std::nullopt;
-    const int high = HexDigit(text[at + 1]);
-    const int low = HexDigit(text[at + 2]);
-    if (high < 0 || low < 0) return std::nullopt;
-    out.push_back(static_cast<char>(high << 4 | low));
+    const auto byte = ParseHexPrefix<std::uint8_t>(text.substr(at + 1));
+    if (!byte) return std::nullopt;
+    out.push_back(static_cast<char>(*byte));
     at += 2;
   }
   return out;

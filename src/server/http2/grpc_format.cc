@@ -1,5 +1,7 @@
 #include "src/server/http2/grpc_format.h"
 
+#include "client/common/hex.h"
+
 namespace quorate::server {
 
 GrpcPrefix GrpcPrefix::Decode(std::string_view bytes) {
@@ -22,7 +24,6 @@ bool IsGrpcContentType(std::string_view content_type) {
 }
 
 std::string EncodeGrpcText(std::string_view text) {
-  constexpr std::string_view kHexDigits = "0123456789ABCDEF";
   std::string encoded;
   for (std::size_t i = 0; i < text.size(); ++i) {
     const auto byte = static_cast<std::uint8_t>(text[i]);
@@ -33,7 +34,7 @@ std::string EncodeGrpcText(std::string_view text) {
     if (is_plain) {
       encoded += text[i];
     } else {
-      encoded += {'%', kHexDigits[byte >> 4], kHexDigits[byte & 15]};
+      encoded += PercentEscape(byte);
     }
     if (is_last) break;
   }

@@ -32,6 +32,31 @@ class ImportAndExport(ClusterTest):
                 file.write_text("hosts='a,b'\r\n", encoding="utf-16")
                 self.assertEqual(self.expect(OK, "import", "--dry-run", file), b"hosts\t" + value + b"\n")
 
+    def test_utf16_needs_a_byte_order_mark(self):
+        for encoding in ("utf-16-le", "utf-16-be"):
+            for form in ("auto", "lines", "csv", "jsonl", "env", "properties", "debian"):
+                error = self.error_of(USAGE, "import", "--format", form, "-", stdin="wide\t1\n".encode(encoding))
+                self.assertRegex(error, "zero byte on line 1.*UTF-16.*iconv.*no records were written")
+
+    def test_a_late_zero_byte_stops_the_import_between_two_records(self):
+        value = "v" * 200
+        for form, line in (("lines", "late/{}\t{}\n"), ("jsonl", '{{"key":"late/{}","value":"{}"}}\n')):
+            with TemporaryDirectory() as directory:
+                file = Path(directory) / "records"
+                file.write_text("".join(line.format(n, value) for n in range(12_000)) + line.format("z", "\0"))
+                summary = self.json("import", "--format", form, file, code=OTHER)
+            self.assertRegex(summary["input_error"], "zero byte on line 12001.*UTF-16.*iconv")
+            stored = [record.split("\t") for record in self.expect(OK, "scan", "late/").decode().splitlines()]
+            self.assertEqual({record[1] for record in stored}, {value})
+
+    def test_a_csv_export_may_hold_zero_bytes(self):
+        for end in (b"\n", b"\r\n"):
+            exported = b"key,value,key_base64,value_base64" + end + b"a\0,\0b,," + end
+            self.assertEqual(self.expect(OK, "import", "--dry-run", "-", stdin=exported), b"a\\x00\t\\x00b\n")
+
+    def test_a_binary_file_is_named_despite_its_zero_bytes(self):
+        self.assertIn("SQLite database", self.error_of(USAGE, "import", "-", stdin=b"SQLite format 3\0\0\0"))
+
     def test_a_partial_etcd_dump_writes_nothing(self):
         dump = b'{"header":{"cluster_id":1},"kvs":[{"key":"cGFydA==","mod_revision":2,"value":"MQ=="}],"more":true,"count":4}'
         self.assertIn("1 of 4 keys", self.json("import", "-", stdin=dump, code=USAGE)["input_error"])

@@ -178,6 +178,24 @@ class Encodings(InputsTest):
             self.assertIn(b"UTF-8", done.stderr)
             self.assertNotIn(b"protobuf", done.stderr)
 
+    def test_utf16_without_a_byte_order_mark_is_rejected(self):
+        for command, text, code in (
+            ("--config {} get k", "timeout = 1s", USAGE),
+            ("--secret-file {} get k", "password", USAGE),
+            ("user set u --new-secret-file {}", "password", USAGE),
+            ("txn {}", "then put k v", USAGE),
+            ("logs {}", "2026-12-20T08:00:00.000Z info node=1 ready", OTHER),
+        ):
+            for encoding in ("UTF-16LE", "UTF-16BE"):
+                done = self.shell("quorate " + command.format(f"<(echo {text} | iconv -t {encoding})"))
+                self.assertEqual(done.returncode, code, command)
+                self.assertRegex(done.stderr, b"zero byte on line 1.*UTF-16.*iconv", command)
+
+    def test_a_log_with_a_hole_is_merged(self):
+        done = self.shell(r"quorate logs <(printf '\0\0\n2026-12-20T08:00:00.000Z info node=1 ready\n')")
+        self.assertEqual(done.returncode, OK, done.stderr)
+        self.assertIn(b"node=1 ready", done.stdout)
+
 
 class Limits(InputsTest):
     def test_endless_credentials_are_rejected(self):

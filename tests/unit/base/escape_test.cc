@@ -8,6 +8,8 @@
 #include <string>
 #include <vector>
 
+#include "client/common/hex.h"
+#include "client/common/unicode_escape.h"
 #include "client/common/utf8.h"
 #include "src/format/base64.h"
 #include "src/format/line.h"
@@ -63,6 +65,39 @@ TEST(JsonLine, WritesStringsAsTheLibraryDoes) {
       ASSERT_EQ(std::move(line).Finish(),
                 "{}\n" + tree.dump(-1, ' ', false, Json::error_handler_t::replace) + '\n');
     }
+  }
+}
+
+TEST(Utf8, RejectsOverlongFormsSurrogatesAndLargeCodePoints) {
+  for (const std::string bytes : {"\xc1\xbf", "\xe0\x9f\xbf", "\xf0\x8f\xbf\xbf", "\xed\xbf\xbf",
+                                  "\xf4\x90\x80\x80", "\xf0\x9f\x98", "\x80"}) {
+    EXPECT_EQ(FindInvalidUtf8("\ud7ff\U0010ffff" + bytes), 7U) << Escape(bytes);
+  }
+}
+
+TEST(UnicodeEscape, TakesOneCharacterOrNothing) {
+  std::string_view text = R"(\u00E9\ud83d\ude00\u0041!)";
+  std::string out;
+  for (const std::string_view expected : {"\u00e9", "\u00e9\U0001f600", "\u00e9\U0001f600A"}) {
+    ASSERT_TRUE(TakeUnicodeEscape(text, out));
+    EXPECT_EQ(out, expected);
+  }
+  EXPECT_EQ(text, "!");
+  for (const std::string_view invalid :
+       {R"(\u12)", R"(\u-123)", R"(\ud83d)", R"(\ud83d\u0041)", R"(\ude00\ud83d)"}) {
+    text = invalid;
+    EXPECT_FALSE(TakeUnicodeEscape(text, out)) << invalid;
+    EXPECT_EQ(text, invalid);
+  }
+}
+
+TEST(Hex, HasAFixedWidth) {
+  EXPECT_EQ(FormatHex(0xa, 2), "0a");
+  EXPECT_EQ(FormatHex(~std::uint64_t{0}, 16), "ffffffffffffffff");
+  EXPECT_EQ(PercentEscape(0xa), "%0A");
+  EXPECT_EQ(ParseHexPrefix<std::uint8_t>("fF0"), 255);
+  for (const std::string_view invalid : {"", "f", "fg", "-1", "+1", " 1", "0x"}) {
+    EXPECT_FALSE(ParseHexPrefix<std::uint8_t>(invalid)) << invalid;
   }
 }
 

@@ -5,6 +5,8 @@
 
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 namespace quorate::text_file_test {
 namespace {
@@ -37,7 +39,6 @@ TEST(DecodeText, MarksEncodingsAndLineEndsLeaveNoTrace) {
   EXPECT_EQ(Decoded("\xef\xbb\xbf" + right), right);
   for (const bool big : {false, true}) {
     EXPECT_EQ(Decoded((big ? "\xfe\xff" : "\xff\xfe") + Utf16(wide, big)), right);
-    EXPECT_EQ(Decoded(Utf16(wide, big)), right) << "without a mark";
   }
   EXPECT_EQ(Decoded("a\r\nb\nc\rd\r\r\n"), "a\nb\nc\rd\r\n");
   EXPECT_EQ(Decoded("a\rb\r"), "a\nb\n");
@@ -49,8 +50,21 @@ TEST(DecodeText, BytesThatAreNoUtf8StayAndAreNamed) {
   ASSERT_TRUE(plain);
   EXPECT_EQ(plain->text, "a\nM\xfcller\n");
   EXPECT_NE(plain->warning.find("line 2: not UTF-8 (0xFC)"), std::string::npos) << plain->warning;
-  const std::string binary = "k\t\0\n"s;
-  EXPECT_EQ(Decoded(binary), binary) << "one zero does not make it UTF-16";
+}
+
+TEST(DecodeText, RejectsAZeroByteAnywhere) {
+  const std::vector<std::pair<std::string, int>> lines_by_file = {
+      {Utf16(u"id = 1\n", false), 1},
+      {Utf16(u"id = 1\n", true), 1},
+      {"\xff\xfe" + Utf16(u"a\nb\0"s, false), 2},
+      {std::string(100'000, '\n') + '\0', 100'001}};
+  for (const auto& [bytes, line] : lines_by_file) {
+    const auto decoded = DecodeText(bytes);
+    ASSERT_FALSE(decoded) << line;
+    EXPECT_TRUE(decoded.error().starts_with("has a zero byte on line " + std::to_string(line) +
+                                            ": if it is UTF-16, convert it with iconv"))
+        << decoded.error();
+  }
 }
 
 TEST(DecodeText, WhatIsNoTextIsNamedWithWhatHelps) {
@@ -83,6 +97,13 @@ TEST(Utf16Decoder, TakesPiecesOfAnyLength) {
     EXPECT_TRUE(decoder.Decode(bytes.substr(cut), out));
     EXPECT_TRUE(decoder.complete());
     EXPECT_EQ(out, "a\U0001f600b");
+  }
+}
+
+TEST(Utf16Decoder, RejectsLoneSurrogates) {
+  for (const std::u16string& units : {std::u16string{0xd83d, u'a'}, std::u16string{0xde00}}) {
+    std::string out;
+    EXPECT_FALSE(Utf16Decoder(Encoding::kUtf16Big).Decode(Utf16(units, true), out));
   }
 }
 

@@ -1,0 +1,41 @@
+// Hexadecimal numbers with a fixed number of digits.
+#pragma once
+
+#include <array>
+#include <charconv>
+#include <cstddef>
+#include <cstdint>
+#include <cstdio>
+#include <optional>
+#include <string>
+#include <string_view>
+
+namespace quorate {
+
+// Returns lower-case digits, padded with zeros to `width`.
+inline std::string FormatHex(std::uint64_t number, std::size_t width) {
+  std::array<char, 2 * sizeof(number)> digits{};
+  char* const end = std::to_chars(digits.data(), digits.data() + digits.size(), number, 16).ptr;
+  const auto size = static_cast<std::size_t>(end - digits.data());
+  return std::string(width > size ? width - size : 0, '0').append(digits.data(), size);
+}
+
+// Returns %HH, as in a URL.
+inline std::string PercentEscape(unsigned char byte) {
+  std::array<char, sizeof("%HH")> text{};
+  std::snprintf(text.data(), text.size(), "%%%02X", byte);
+  return text.data();
+}
+
+// Parses the start of `text`, which must have two digits for each byte of the type.
+template <typename Unsigned>
+inline std::optional<Unsigned> ParseHexPrefix(std::string_view text) {
+  constexpr std::size_t kWidth = 2 * sizeof(Unsigned);
+  if (text.size() < kWidth) return std::nullopt;
+  const char* const end = text.data() + kWidth;
+  Unsigned number = 0;
+  if (std::from_chars(text.data(), end, number, 16).ptr != end) return std::nullopt;
+  return number;
+}
+
+}  // namespace quorate
