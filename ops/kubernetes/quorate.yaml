@@ -66,7 +66,7 @@ spec:
                 matchLabels: {app: quorate}
       containers:
         - name: quorated
-          image: quorate:0.21.0  # built from the Dockerfile: add your registry
+          image: quorate:0.22.0  # built from the Dockerfile: add your registry
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -85,9 +85,6 @@ spec:
             - name: NAMESPACE
               valueFrom:
                 fieldRef: {fieldPath: metadata.namespace}
-            - name: POD_IPS
-              valueFrom:
-                fieldRef: {fieldPath: status.podIPs}
             - name: QUORATE_HTTP_ALLOWED_HOSTS  # the names of the service and its pods
               value: >-
                 quorate, quorate.$(NAMESPACE), quorate.$(NAMESPACE).svc, quorate.$(NAMESPACE).svc.cluster.local,
@@ -111,11 +108,10 @@ spec:
               id=$((${HOSTNAME##*-} + 1)) tls=/etc/quorate/tls
               if [ -n "$FOUNDING" ]; then set -- --bootstrap --cluster "$MEMBERS"; else set -- --join "$JOIN"; fi
               if [ "$FOUNDING" = restore ]; then set -- "$@" --restore /data/restore.backup; fi
-              # [::] serves both families, but images before 0.21.0 cannot open it on a machine without IPv6.
-              case $POD_IPS in *:*) any='[::]' ;; *) any=0.0.0.0 ;; esac
+              # [::] serves both address families, also on a machine without IPv6.
               exec quorated --id $id "$@" \
-                --data-dir /data/quorate --peer-addr "$any:7101" --http-addr "$any:7201" --http-api \
-                --client-addr "$any:7001" --advertise-client-addr "$HOSTNAME.quorate.$NAMESPACE.svc:7001" \
+                --data-dir /data/quorate --peer-addr "[::]:7101" --http-addr "[::]:7201" --http-api \
+                --client-addr "[::]:7001" --advertise-client-addr "$HOSTNAME.quorate.$NAMESPACE.svc:7001" \
                 --tls-authority $tls/authority.crt --tls-certificate $tls/member$id.crt --tls-key $tls/member$id.key
           ports:
             - {name: clients, containerPort: 7001}
@@ -186,7 +182,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: quorate:0.21.0
+              image: quorate:0.22.0
               imagePullPolicy: IfNotPresent
               command: [quorate, backup, --dir, /backups, --keep, "7", --deadline, 1m]
               securityContext:
