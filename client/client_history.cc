@@ -30,7 +30,7 @@ Result<HistoryPage> Client::ListVersions(const VersionQuery& query, const ReadOp
   return Wait<HistoryPage>(*loop_, core_, MakeListVersions(query, o));
 }
 
-Result<SnapshotReader> Client::OpenSnapshot(const Level& level, const CallOptions& o) {
+Result<SnapshotReader> Client::Snapshot(const Level& level, const CallOptions& o) {
   return Wait(*loop_, core_, MakeSnapshotReader(level, o));
 }
 

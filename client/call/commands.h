@@ -14,13 +14,13 @@ struct Fixed64 {
   std::uint64_t value = 0;
 };
 
-// Left out if it is 0: nodes refuse fields that they do not know, whatever is in them.
+// A uint64 that is left out if it is 0. An idempotency key's fingerprint is a hash of the encoded
+// command, so a field that is added to an existing command must not change its default encoding.
 struct Newer {
   std::uint64_t value = 0;
 };
 
-// A field of a message: bytes, uint64, sint64, bool, fixed64, or a uint64 that early releases do
-// not know. Flags that are not set are left out.
+// A field of a message. Flags that are not set are left out.
 struct Field {
   int number = 0;  // below 16: its tag is one byte
   std::variant<std::string_view, std::uint64_t, std::int64_t, bool, Fixed64, Newer> value{};

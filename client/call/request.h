@@ -1,7 +1,6 @@
 // The arguments of a call, with one type per kind of request. net/codec.cc encodes them.
 #pragma once
 
-#include <array>
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
@@ -32,14 +31,9 @@ struct WriteRequest {
 };
 
 struct OpenSessionRequest {
-  // The last two forms are opening writes, which also execute the session's first transaction.
-  enum Form : std::uint8_t { kOpenOnly, kWithTransaction, kWithRangeTransaction };
-
-  std::array<std::string, 3> commands{};  // an encoded wire::Command for each form
+  std::string command{};  // an encoded wire::Command
   SessionOptions options{};
-  std::string token{};    // empty: there is no opening write
-  Form form = kOpenOnly;  // of the latest attempt
-  bool sent_opening_write = false;
+  std::string token{};  // of an opening write, which also executes a transaction; otherwise empty
 };
 
 struct GetRequest {
@@ -117,9 +111,7 @@ using AnyRequest =
 inline std::string_view BodyOf(const AnyRequest& request) {
   if (const auto* write = std::get_if<WriteRequest>(&request)) return write->command;
   if (const auto* get = std::get_if<GetRequest>(&request)) return get->key;
-  if (const auto* open = std::get_if<OpenSessionRequest>(&request)) {
-    return open->commands[open->form];
-  }
+  if (const auto* open = std::get_if<OpenSessionRequest>(&request)) return open->command;
   if (const auto* observe = std::get_if<ObserveRequest>(&request)) return observe->document;
   return {};
 }

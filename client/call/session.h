@@ -109,7 +109,6 @@ bool IsInherited(const SessionState& session);
 
 // From now on, the cluster executes the session's writes only while `key` exists and is attached to
 // the session. A rejected write has the effect of MarkLost(). Call this at most once per session.
-// Clusters below feature version 9 do not check the key.
 void GuardWrites(SessionState& session, std::string key);
 
 // Session::lost() becomes true at once, on_lost is called once on the loop, and later writes fail

@@ -18,7 +18,6 @@ namespace quorate::internal {
 struct WatchReply {
   ChangePage page{};
   bool partial = false;
-  std::uint32_t skipped = 0;
   std::uint32_t position = 0;
   std::optional<KeyChange> previous_only{};  // not included in `page`
 };

@@ -1,6 +1,5 @@
 // The message of a DENIED error begins with one of these phrases if the caller is not
-// authenticated. The gateways of releases before 0.7.0 search for them, and those releases send no
-// cause, so the phrases cannot change. A user name cannot imitate them, because it has no spaces.
+// authenticated.
 #pragma once
 
 #include <string_view>

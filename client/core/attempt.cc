@@ -18,28 +18,12 @@ namespace {
 // Enough for the reply of a nearby node that is busy.
 constexpr milliseconds kMaxReplyMargin{50};
 
-Validation<ErrorPtr> ValidateScanAt(const ScanRequest& scan, const Node& node) {
-  const bool is_old = node.connection->scan_version() < wire::kListingScanVersion;
-  if (is_old && !scan.separator.empty()) {
-    Error error = MakeError(
-        ErrorCode::kUnsupported, ErrorClass::kFinal,
-        Name(node) + " cannot scan with a separator: upgrade it to release 0.19.0 or later");
-    error.cause = ErrorCause::kFeatureVersion;
-    return Rejected(std::move(error));
-  }
-  if (!scan.cursor) return {};
-  const ScanCursors::Page* page = node.connection->cursors().Find(scan.cursor.id);
+Validation<ErrorPtr> ValidateCursor(const Cursor& cursor, const Node& node) {
+  const ScanCursors::Page* page = node.connection->cursors().Find(cursor.id);
   QUORATE_CLIENT_SITUATION_IF("client-page-repeated", page != nullptr && page->unanswered);
-  if (page != nullptr && !(is_old && page->unanswered)) return {};
+  if (page != nullptr) return {};
   return Rejected(MakeError(ErrorCode::kCursorExpired, ErrorClass::kFinal,
                             "the scan cursor was already used, or has expired: restart the scan"));
-}
-
-OpenSessionRequest::Form ChooseForm(const OpenSessionRequest& open, const Node& node) {
-  using enum OpenSessionRequest::Form;
-  if (open.token.empty() || node.feature_version < wire::kOpeningVersion) return kOpenOnly;
-  return node.cluster_feature_version < wire::kRangeOpeningVersion ? kWithTransaction
-                                                                   : kWithRangeTransaction;
 }
 
 }  // namespace
@@ -49,8 +33,9 @@ Validation<ErrorPtr> ValidateDestination(const Call& call, const Node& node) {
     return Rejected(MakeError(ErrorCode::kNoLeader, ErrorClass::kNotExecuted,
                               Name(node) + " is waiting for the cluster to bootstrap"));
   }
-  if (const auto* scan = std::get_if<ScanRequest>(&call.request)) {
-    if (auto valid = ValidateScanAt(*scan, node); !valid) return valid;
+  if (call.continues_scan()) {
+    const Cursor& cursor = std::get<ScanRequest>(call.request).cursor;
+    if (auto valid = ValidateCursor(cursor, node); !valid) return valid;
   }
   const Connection& connection = *node.connection;
   if (connection.HasRoom(call.counted_bytes)) return {};
@@ -83,16 +68,9 @@ void PrepareAttempt(Call& call, const Node& node, TimePoint now) {
     if (write.command_bytes == 0) write.command_bytes = command.size();
     command.resize(write.command_bytes);
     SessionRef session = RefFor(*write.session, call);
-    // An older node would reject the unknown field, and its cluster cannot check the key anyway.
-    if (node.feature_version < wire::kGuardKeyVersion) session.guard_key = {};
-    session.reports_received = node.feature_version >= wire::kReceivedResultsVersion;
+    session.reports_received = true;
     write.acked_below = session.acked_below;
-    write.reports_received = session.reports_received;
     AppendSessionRef(command, session);
-  }
-  if (auto* open = std::get_if<OpenSessionRequest>(&call.request)) {
-    open->form = ChooseForm(*open, node);
-    if (open->form != OpenSessionRequest::kOpenOnly) open->sent_opening_write = true;
   }
   if (call.continues_scan()) {
     auto& scan = std::get<ScanRequest>(call.request);

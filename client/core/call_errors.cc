@@ -1,8 +1,5 @@
 #include "client/core/call_errors.h"
 
-#include <iterator>
-#include <map>
-
 #include "client/common/shell_word.h"
 #include "client/types/earlier_calls.h"
 #include "client/types/errors.h"
@@ -113,30 +110,6 @@ std::string RouteAdvice(const Call& call, const NodeTable& nodes) {
   if (cause != ErrorCode::kCannotConnect && cause != ErrorCode::kDeadline) return "";
   return ". If the leader is reachable only through a tunnel or a proxy, use --route " +
          ShellWord(leader->address) + "=HOST:PORT (Options::routes in C++)";
-}
-
-Error NodeTooOldError(const Node& node, const Call& call) {
-  const std::string_view feature = call.read.level.as_of ? "as-of reads" : call.feature;
-  // The first release of each feature version.
-  const std::map<std::uint32_t, const char*> releases = {
-      {11, "0.5.0"}, {13, "0.8.0"}, {14, "0.9.0"}, {15, "0.10.0"}, {17, "0.12.0"}, {18, "0.13.0"}};
-  const auto known = releases.lower_bound(call.feature_version);
-  const char* release = (known == releases.end() ? std::prev(known) : known)->second;
-  return MakeError(ErrorCode::kUnsupported, ErrorClass::kFinal,
-                   Name(node) + " (" + node.address + ") runs a release that does not support " +
-                       std::string(feature) + ": upgrade all members to " + release + " or later",
-                   node.feature_version, call.feature_version);
-}
-
-// The client has validated the arguments, so a write that the node finds invalid is unknown to it.
-void ExplainOldRelease(const Node& node, const Call& call, Error& refusal) {
-  const bool unknown = refusal.code == ErrorCode::kUnsupported ||
-                       (refusal.code == ErrorCode::kInvalid && call.is_write());
-  if (call.operation.newer.empty() || !unknown) return;
-  refusal.code = ErrorCode::kUnsupported;
-  refusal.detail = Name(node) + " runs a release that does not support " +
-                   std::string(call.operation.newer) +
-                   ": upgrade the node (its reply: " + refusal.detail + ")";
 }
 
 void FailUnsubmitted(Call& call, Error error) {

@@ -31,12 +31,6 @@ Error DeadlineError(const Call& call, const NodeTable& nodes,
 // A sentence to append if the call was redirected to a leader that cannot be dialled, or nothing.
 std::string RouteAdvice(const Call& call, const NodeTable& nodes);
 
-// The call needs wire::kHistoryVersion, which the node lacks.
-Error NodeTooOldError(const Node& node, const Call& call);
-
-// Rewrites a refusal as kUnsupported if it means that the node's release lacks the operation.
-void ExplainOldRelease(const Node& node, const Call& call, Error& refusal);
-
 // Runs the handler of a call that cannot reach a loop.
 void FailUnsubmitted(Call& call, Error error);
 

@@ -32,7 +32,7 @@ class ConsistencyTracker {
   void OnWrite(const Call& call, WriteReply& reply, std::uint64_t cluster_id);
   void OnSessionOpened(const Certificate& certificate, std::uint64_t cluster_id);
   // `codec` holds the parsed reply.
-  void OnWriteRefused(const Error& refusal, const Codec& codec, std::uint64_t cluster_id);
+  void OnWriteRefused(const Codec& codec, std::uint64_t cluster_id);
 
  private:
   Seen seen_;

@@ -13,7 +13,6 @@ namespace {
 
 // Each delay is random between half of these values and the full value.
 constexpr milliseconds kRefreshInterval{10'000};
-constexpr milliseconds kRefreshIntervalWithoutNotices{3'000};
 constexpr milliseconds kFirstRefreshRetry{50};
 constexpr milliseconds kMaxRefreshRetry{3'000};
 
@@ -22,10 +21,6 @@ constexpr int kRefreshRoundTrips = 4;  // TCP, TLS, the handshake and the reques
 
 bool IsConnectedMember(const std::unique_ptr<Node>& node) {
   return !node->former && node->ready();
-}
-
-bool AnnouncesMembers(const std::unique_ptr<Node>& node) {
-  return IsConnectedMember(node) && node->feature_version >= wire::kMemberNoticesVersion;
 }
 
 // Like async_wait(), but the wait does not count as work, so it does not keep run() from returning.
@@ -71,10 +66,7 @@ milliseconds MemberRefresher::NextDelay() {
   if (failures_ > 0 || std::ranges::none_of(nodes_.nodes(), IsConnectedMember)) {
     return BackOff(kFirstRefreshRetry, kMaxRefreshRetry, failures_, random_);
   }
-  const milliseconds interval = std::ranges::any_of(nodes_.nodes(), AnnouncesMembers)
-                                    ? kRefreshInterval
-                                    : kRefreshIntervalWithoutNotices;
-  return BackOff(interval, interval, 0, random_);
+  return BackOff(kRefreshInterval, kRefreshInterval, 0, random_);
 }
 
 // A request is postponed only if another call has reconnected, whose handshake lists the members.
@@ -128,7 +120,7 @@ void MemberRefresher::OnReply(const Result<MemberList>& list) {
     return;
   }
   // A node without a leader may be cut off, and would not hear of membership changes.
-  const bool healthy = list ? list->leader != 0 : list.error().code == ErrorCode::kUnsupported;
+  const bool healthy = list && list->leader != 0;
   failures_ = healthy ? 0 : failures_ + 1;
   Schedule();
 }

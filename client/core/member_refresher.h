@@ -18,9 +18,9 @@
 namespace quorate::internal {
 
 // Nodes announce membership changes on open connections. This class covers the remaining cases by
-// requesting the member list: the client's last connection has closed, its node is silent or cut
-// off, or that node runs a release without announcements. It is inactive until a node has
-// named members, and in a client whose calls all name an endpoint. Used only on the client's loop.
+// requesting the member list: the client's last connection has closed, or its node is silent or cut
+// off. It is inactive until a node has named members, and in a client whose calls all name an
+// endpoint. Used only on the client's loop.
 class MemberRefresher {
  public:
   // `nodes` must outlive this object. `submit` starts a call, whose reply must update `nodes`.

@@ -44,8 +44,7 @@ bool IsCount(const Call& call) {
   return scan != nullptr && scan->count_only;
 }
 
-// Whether waiting is no reason for a race at the moment. The cursor of a scan that loses would stay
-// open for 30 s at an older node.
+// Whether waiting is no reason for a race at the moment.
 bool HasExcuse(const Call& call) {
   const Node& node = *call.route.last_node;
   // A call whose node is ready waits for other endpoints, as it would at any node.
@@ -54,8 +53,7 @@ bool HasExcuse(const Call& call) {
   }
   const Connection& connection = call.connection();
   if (connection.silent()) return false;
-  const bool costly = IsCount(call) || (call.opens_cursor() && !connection.closes_cursors());
-  return (costly && !node.lagging) || connection.IsReceiving();
+  return (IsCount(call) && !node.lagging) || connection.IsReceiving();
 }
 
 TimePoint WaitingSince(const Call& call) {
@@ -87,10 +85,8 @@ bool IsWorthReaching(const Call& call, const Node& node) {
 std::uint64_t ReadRacer::UnsuitableNodes(const Call& call) const {
   std::uint64_t unsuitable = call.route.corrupt;
   for (const auto& node : nodes_.nodes()) {
-    const bool too_old = node->round_trip.known() && call.needs_feature() &&
-                         node->feature_version < call.feature_version;
     const bool unavailable = node->denied() || node->founding || !IsWorthReaching(call, *node);
-    if (too_old || unavailable || IsAwaiting(call, *node)) unsuitable |= node->bit();
+    if (unavailable || IsAwaiting(call, *node)) unsuitable |= node->bit();
   }
   return unsuitable;
 }

@@ -16,7 +16,6 @@ class ScanQueue {
  public:
   explicit ScanQueue(CallScheduler& scheduler) : scheduler_(scheduler) {}
 
-  // Older nodes name no cause, but have no other such limit for a scan.
   static bool Accepts(const Call& call, const Error& refusal) {
     const auto* scan = std::get_if<ScanRequest>(&call.request);
     return scan != nullptr && scan->waits_for_place && refusal.code == ErrorCode::kTooMany;

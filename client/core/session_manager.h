@@ -37,8 +37,8 @@ class SessionManager {
   Session OnOpened(Call& call, std::uint64_t id, std::uint64_t incarnation,
                    std::shared_ptr<LoopHandle> loop_handle);
 
-  // Follows OnOpened() for an opening write. `executed`: its transaction was executed too.
-  void OnOpeningAnswered(const Call& call, SessionState& session, bool executed);
+  // Follows OnOpened() for an opening write.
+  void OnOpeningAnswered(const Call& call, SessionState& session);
 
   // These three ignore calls that neither use nor open a session.
   void OnWriteSucceeded(const Call& call);

@@ -42,9 +42,7 @@ bool MayReturnTo(const Node& node, milliseconds max_age, TimePoint now) {
 // If a second live node is overdue too, the page may be slow to read from disk. A watch that left
 // each node in turn would then never receive it.
 bool IsPageSlowEverywhere(const Call& call) {
-  const Connection& connection = call.connection();
-  return call.watch().had_overdue_node() && !call.watch().has_page() &&
-         connection.answers_pings() && !connection.silent();
+  return call.watch().had_overdue_node() && !call.watch().has_page() && !call.connection().silent();
 }
 
 // The text has no current figures, so that it changes only when the cause does.

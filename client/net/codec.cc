@@ -6,7 +6,6 @@
 #include <utility>
 #include <variant>
 
-#include "client/net/error_cause.h"
 #include "client/net/connection.h"
 #include "client/net/page_codec.h"
 #include "client/net/status_codec.h"
@@ -308,16 +307,10 @@ bool Codec::Take(const Call& call, const wire::Frame& frame, TransactionReply& o
   return true;
 }
 
-// Only the result of a plain OpenSession has a TTL. A retry receives the first attempt's result, so
-// the reply shows which kind of transaction was executed.
 bool Codec::Take(const Call& call, const wire::Frame& frame, OpenedSession& out) const {
-  if (std::get<OpenSessionRequest>(call.request).form == OpenSessionRequest::kOpenOnly) return true;
   wire::WriteResult result;
-  if (!ParseBody(frame, result)) return false;
-  if (result.ttl_us() != 0) return true;
-  TransactionReply& first = out.first_write.emplace();
-  if (!Take(call, frame, first)) return false;
-  if (result.has_range_transaction()) TakeKeyResults(*result.mutable_range_transaction(), first);
+  if (!Take(call, frame, out.first_write.write) || !ParseBody(frame, result)) return false;
+  TakeKeyResults(*result.mutable_range_transaction(), out.first_write);
   return true;
 }
 
@@ -360,7 +353,7 @@ bool Codec::Take(const Call& /*call*/, const wire::Frame& frame, GetReply& out) 
 
 bool Codec::Take(const Call& /*call*/, const wire::Frame& frame, MultiGetReply& out) const {
   ScanPage page;
-  if (!DecodeScanPage(frame.body, /*keys_only=*/false, page)) return false;
+  if (!DecodeScanPage(frame.body, page)) return false;
   out.items = std::move(page.items);
   out.certificate = TakeCertificate();
   return true;
@@ -368,7 +361,7 @@ bool Codec::Take(const Call& /*call*/, const wire::Frame& frame, MultiGetReply& 
 
 bool Codec::Take(const Call& call, const wire::Frame& frame, ScanPage& out) const {
   const auto& scan = std::get<ScanRequest>(call.request);
-  if (!DecodeScanPage(frame.body, scan.keys_only, out)) return false;
+  if (!DecodeScanPage(frame.body, out)) return false;
   ScanCursors& cursors = call.connection().cursors();
   cursors.Remove(scan.cursor.id);
   if (out.next) {
@@ -384,7 +377,6 @@ bool Codec::Take(const Call& /*call*/, const wire::Frame& frame, WatchReply& rep
   if (!ParseBody(frame, page) || !page.has_next()) return false;
   if (page.partial() && page.changes().empty()) return false;
   reply.partial = page.partial();
-  reply.skipped = page.skipped();
   reply.position = page.position();
   ChangePage& out = reply.page;
   out.changes.reserve(static_cast<std::size_t>(page.changes_size()));
@@ -519,6 +511,14 @@ bool Codec::Take(const Call& /*call*/, const wire::Frame& frame, Access& out) co
 
 namespace {
 
+static_assert(static_cast<int>(ErrorCause::kResultLimit) == wire::Cause_MAX,
+              "ErrorCause must have the values of wire::Cause");
+
+// A later release may send a cause that this one does not know.
+ErrorCause DecodeCause(wire::Cause cause) {
+  return wire::Cause_IsValid(cause) ? static_cast<ErrorCause>(cause) : ErrorCause::kNone;
+}
+
 ErrorClass ClassOf(ErrorCode code, bool is_write) {
   // No node will ever have what such a token asks for.
   if (code == ErrorCode::kFutureToken || code == ErrorCode::kDiverged) return ErrorClass::kFinal;
@@ -540,14 +540,13 @@ Error ToError(const wire::Error& from, bool is_write) {
       from.code() > 0 && from.code() < static_cast<int>(ErrorCode::kCannotConnect);
   error.code = sensible ? static_cast<ErrorCode>(from.code()) : ErrorCode::kInternal;
   error.error_class = ClassOf(error.code, is_write);
-  error.cause = DecodeCause(from);
+  error.cause = DecodeCause(from.cause());
   error.detail = from.message();
   error.leader = {.node = from.leader().node_id(), .address = from.leader().client_address()};
   error.have = from.have();
   error.want = from.want();
   if (from.age_us() != 0) error.age = microseconds(from.age_us());
   if (from.because() != wire::OK) error.because = static_cast<ErrorCode>(from.because());
-  if (!error.because && IsOlderLockout(from)) error.because = ErrorCode::kTooMany;
   return error;
 }
 

@@ -5,6 +5,7 @@
 #include <cstring>
 #include <utility>
 
+#include "client/net/node_release.h"
 #include "client/net/page_codec.h"
 #include "client/net/silence_probe.h"
 #include "client/proto/receipt.h"
@@ -34,8 +35,6 @@ constexpr std::chrono::milliseconds kSilenceCheckInterval{100};
 constexpr std::chrono::milliseconds kPauseBetweenPings{400};
 // A silent connection that has been unused for this long is not worth further probes.
 constexpr std::chrono::seconds kMaxUnusedSilence{60};
-// Without receipts, a ping behind more than this may just be waiting in a slow proxy.
-constexpr std::size_t kMaxBytesWithoutReceipts = 64 << 10;
 // A connection that awaits a retransmission gets twice the time, so its probe starts this much
 // earlier. If the network works, a dead connection is then replaced as soon as any other.
 constexpr std::chrono::milliseconds kProbeHeadStart{1200};
@@ -49,15 +48,13 @@ std::uint32_t GenerationOf(std::uint64_t request) {
 
 // `reply` is a HelloReply or a PingReply.
 template <typename Reply>
-Measurement MeasurementOf(const Reply& reply, std::chrono::nanoseconds round_trip,
-                          bool reports_confirmation) {
+Measurement MeasurementOf(const Reply& reply, std::chrono::nanoseconds round_trip) {
   Measurement measurement{.round_trip = round_trip};
   if (reply.has_confirmation_us()) {
     measurement.confirmation =
         std::chrono::microseconds(std::min(reply.confirmation_us(), kMaxConfirmationUs));
   }
-  measurement.healthy =
-      reports_confirmation ? reply.has_confirmation_us() : reply.leader().node_id() != 0;
+  measurement.healthy = reply.has_confirmation_us();
   return measurement;
 }
 
@@ -218,6 +215,13 @@ bool Connection::TakeHello(const wire::Frame& frame) {
     Break(error.code, error.detail, error.cause, error.because);
     return false;
   }
+  if (!IsSupportedRelease(hello)) {
+    Break(ErrorCode::kUnsupported,
+          "runs a release before " + std::string(kMinNodeRelease) +
+              ": upgrade the node (docs/operations/upgrades.md), or use a client of its release",
+          ErrorCause::kFeatureVersion);
+    return false;
+  }
   if (const std::optional<Breakage> refused = owner_.OnHello(*this, hello)) {
     Break(refused->code, refused->text);
     return false;
@@ -226,11 +230,8 @@ bool Connection::TakeHello(const wire::Frame& frame) {
   const std::chrono::nanoseconds took = last_received_ - phase_started_;
   const auto sample = sent_password_ ? std::min(took, transport_time_) : took;
   round_trip_.Add(sample);
-  scan_version_ = hello.scan_version();
-  answers_pings_ = hello.answers_pings();
-  gets_receipts_ = (frame.flags & wire::kFlagReceipts) != 0;
-  if (answers_pings_) reported_leader_ = hello.leader().node_id();
-  owner_.OnMeasured(*this, MeasurementOf(hello, sample, answers_pings_), hello.leader());
+  reported_leader_ = hello.leader().node_id();
+  owner_.OnMeasured(*this, MeasurementOf(hello, sample), hello.leader());
   if (probe()) {
     CloseSocket();
     owner_.OnProbed(*this);
@@ -287,7 +288,7 @@ void Connection::Abandon(Call& call) {
 }
 
 void Connection::CloseCursor(std::uint64_t id_at_node) {
-  if (id_at_node == 0 || !closes_cursors()) return;
+  if (id_at_node == 0) return;
   wire::ScanRequest request;
   request.set_cursor(id_at_node);
   request.set_close(true);
@@ -308,7 +309,7 @@ std::vector<Call*> Connection::Pending() const {
 // Pings and silence.
 
 void Connection::Ping(TimePoint now) {
-  if (!answers_pings_ || ping_sent_) return;
+  if (ping_sent_) return;
   ping_sent_ = now;
   const std::size_t before = out_.size();
   wire::AppendFrame(out_, wire::FrameType::kPing, 0, kPingRequest, std::string_view(),
@@ -332,13 +333,11 @@ void Connection::TakePingReply(const wire::Frame& frame) {
   if (!reply.ParseFromArray(frame.header.data(), static_cast<int>(frame.header.size()))) return;
   reported_leader_ = reply.leader().node_id();
   round_trip_.Add(sample);
-  owner_.OnMeasured(*this, MeasurementOf(reply, sample, /*reports_confirmation=*/true),
-                    reply.leader());
+  owner_.OnMeasured(*this, MeasurementOf(reply, sample), reply.leader());
 }
 
 // A reply does not cancel the timer, so a busy connection sets it only a few times per second.
 void Connection::ExpectReply(TimePoint now) {
-  if (!answers_pings_) return;
   silence_.OnSent(now);
   if (!silence_check_scheduled_) ScheduleSilenceCheck(now);
 }
@@ -371,17 +370,13 @@ void Connection::CheckSocketForProgress(TimePoint now) {
   const auto counters = stream_.ReadTcpCounters();
   // Unread bytes show that this process was the slow one.
   if (stream_.has_input()) return silence_.OnReceived();
-  if (!packets_.Advanced(counters, gets_receipts_)) return;
+  if (!packets_.Advanced(counters)) return;
   last_received_ = last_heard_ = last_transfer_ = now;
   silence_.OnReceived();
 }
 
 bool Connection::IsReceiving() const {
   return in_end_ > in_begin_ || stream_.has_partial_record() || stream_.has_input();
-}
-
-bool Connection::SeemsDead(TimePoint now) const {
-  return silence_.SeemsDead(now) && (gets_receipts_ || held_bytes() <= kMaxBytesWithoutReceipts);
 }
 
 // After an outage, a new connection works before TCP resumes the old one. Waiting for TCP saves the

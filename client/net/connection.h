@@ -119,17 +119,14 @@ class Connection : public std::enable_shared_from_this<Connection> {
   bool spare() const { return settings_.purpose == Purpose::kSpare; }
   bool probe() const { return settings_.purpose == Purpose::kProbe; }
   bool signing_in() const { return state_ == State::kHello && sent_password_; }
-  bool answers_pings() const { return answers_pings_; }
-  std::uint32_t scan_version() const { return scan_version_; }
-  bool closes_cursors() const { return scan_version_ >= wire::kClosingScanVersion; }
   ScanCursors& cursors() { return cursors_; }
-  // The leader according to the handshake or the last ping. 0: none, or the node knows no pings.
+  // The leader according to the handshake or the last ping. 0: none.
   std::uint64_t reported_leader() const { return reported_leader_; }
   // When the last answered ping was sent.
   TimePoint leader_asked_at() const { return leader_asked_at_; }
-  // See SilenceDetector. A node that does not answer pings is never silent.
+  // See SilenceDetector.
   bool silent() const { return silence_.silent(); }
-  bool SeemsDead(TimePoint now) const;
+  bool SeemsDead(TimePoint now) const { return silence_.SeemsDead(now); }
   // Whether a part of a reply has arrived, or bytes wait for this process to read them.
   bool IsReceiving() const;
 
@@ -140,7 +137,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   }
   // Another node has named this one as the leader that a call needs.
   void OnWanted(TimePoint now) { wanted_at_ = now; }
-  // Ready connections only. Does nothing while a ping is unanswered, or if the node knows no pings.
+  // Ready connections only. Does nothing while a ping is unanswered.
   void Ping(TimePoint now);
 
   // Whether the node takes that many bytes more in flight on one connection.
@@ -160,7 +157,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
   void Release(Call& call);
   // Releases a call that has no reply. If that names a cursor which nobody can use, it is closed.
   void Abandon(Call& call);
-  // Frees the place of a scan that nobody will continue. Does nothing for 0, or at an older node.
+  // Frees the place of a scan that nobody will continue. Does nothing for 0.
   void CloseCursor(std::uint64_t id_at_node);
   // Hands what is queued to the socket now, as far as that takes it.
   void Flush();
@@ -227,14 +224,11 @@ class Connection : public std::enable_shared_from_this<Connection> {
   PacketProgress packets_;
   std::unique_ptr<SilenceProbe> silence_probe_;  // during a long silence
   bool silence_check_scheduled_ = false;
-  bool answers_pings_ = false;
-  bool gets_receipts_ = false;
   std::uint64_t reported_leader_ = 0;
   TimePoint leader_asked_at_{};
   std::optional<TimePoint> ping_sent_;
   std::size_t ping_reply_bytes_ = 0;  // in the current read
 
-  std::uint32_t scan_version_ = 0;
   ScanCursors cursors_;
 
   std::vector<Slot> slots_;

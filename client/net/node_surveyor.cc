@@ -27,8 +27,6 @@ bool IsDispensable(const Node& node, bool leads, TimePoint now) {
   const Connection& connection = *node.connection;
   const auto idle = now - connection.last_used();
   if (connection.silent() || node.founding) return idle >= kMaxIdleTimeAfterFailure;
-  // Without pings, only a new handshake can show that the node has recovered.
-  if (HasFailed(node) && !connection.answers_pings()) return idle >= kMaxIdleTime;
   return idle >= kMaxIdleTime && (!leads || connection.spare());
 }
 

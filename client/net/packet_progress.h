@@ -15,16 +15,13 @@ class PacketProgress {
   void Reset() { previous_.reset(); }
 
   // Returns whether a transfer has advanced since the previous sample. The kernel of a stopped
-  // process acknowledges too, so acknowledgements count only for a backlog to a node that sends no
-  // receipts.
-  bool Advanced(const portability::TcpCounters& now, bool gets_receipts) {
+  // process acknowledges too, so acknowledgements do not count. Receipts show such progress.
+  bool Advanced(const portability::TcpCounters& now) {
     const auto before = std::exchange(previous_, now);
     if (!before) return false;
-    const bool drains =
-        before->unsent_bytes > 0 && now.acknowledged_bytes > before->acknowledged_bytes;
     return now.received_bytes != before->received_bytes ||
            now.received_out_of_order != before->received_out_of_order ||
-           now.packets_past_loss > before->packets_past_loss || (drains && !gets_receipts);
+           now.packets_past_loss > before->packets_past_loss;
   }
 
  private:

@@ -11,7 +11,7 @@
 namespace quorate::internal {
 namespace {
 
-bool DecodeScanItem(std::string_view message, bool keys_only, Item& out) {
+bool DecodeScanItem(std::string_view message, Item& out) {
   using Fields = wire::ScanPage::Item;
   wire::FieldCursor field(message);
   while (field.Next()) {
@@ -20,7 +20,7 @@ bool DecodeScanItem(std::string_view message, bool keys_only, Item& out) {
         out.key = std::string(field.bytes());
         break;
       case wire::BytesTag(Fields::kValueFieldNumber):
-        if (!keys_only) out.value = std::string(field.bytes());
+        out.value = std::string(field.bytes());
         break;
       case wire::VarintTag(Fields::kModIndexFieldNumber):
         out.revision = field.number();
@@ -60,14 +60,14 @@ std::size_t CountScanItems(std::string_view body) {
 
 }  // namespace
 
-bool DecodeScanPage(std::string_view body, bool keys_only, ScanPage& out) {
+bool DecodeScanPage(std::string_view body, ScanPage& out) {
   using Fields = wire::ScanPage;
   out.items.reserve(CountScanItems(body));
   wire::FieldCursor field(body);
   while (field.Next()) {
     switch (field.tag()) {
       case wire::BytesTag(Fields::kItemsFieldNumber):
-        if (!DecodeScanItem(field.bytes(), keys_only, out.items.emplace_back())) return false;
+        if (!DecodeScanItem(field.bytes(), out.items.emplace_back())) return false;
         break;
       case wire::VarintTag(Fields::kCountFieldNumber):
         out.count = field.number();

@@ -9,9 +9,8 @@
 
 namespace quorate::internal {
 
-// Sets items, count, next.id and marks_attached. Returns false if `body` is malformed. `keys_only`
-// drops the values, which older nodes send regardless of the request.
-bool DecodeScanPage(std::string_view body, bool keys_only, ScanPage& out);
+// Sets items, count, next.id and marks_attached. Returns false if `body` is malformed.
+bool DecodeScanPage(std::string_view body, ScanPage& out);
 // Returns the cursor of the next page, or 0.
 std::uint64_t CursorOfScanPage(std::string_view body);
 

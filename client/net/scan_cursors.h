@@ -11,8 +11,7 @@
 
 namespace quorate::internal {
 
-// Gives each page a Cursor::id of its own. Nodes before 0.19.0 use one ID for all pages of a scan,
-// and would answer a repeated request with the following page.
+// Gives each page a Cursor::id, which is valid until the page is delivered.
 class ScanCursors {
  public:
   struct Page {

@@ -7,7 +7,6 @@
 #include "client/common/user_name.h"
 #include "client/common/utf8.h"
 #include "client/operations/make_call.h"
-#include "client/proto/access_features.h"
 #include "client/proto/wire.pb.h"
 #include "client/types/access.h"
 
@@ -18,8 +17,6 @@ using internal::NewCall;
 using internal::Operation;
 
 namespace {
-
-constexpr std::string_view kUsers = "users and roles";  // for Operation::newer
 
 // Protobuf cannot carry a name that is not UTF-8. Any other name is left to the node.
 void AddNamesThatAreNotUtf8(const std::vector<std::string>& removed,
@@ -55,25 +52,17 @@ Validation<internal::ErrorPtr> ValidateAccessChange(const AccessChange& change) 
 }  // namespace
 
 CallPtr AsyncCalls::MakeReadAccess(const CallOptions& o) {
-  static constexpr Operation kRead{
-      .name = "read_access", .type = wire::FrameType::kAccess, .newer = kUsers};
+  static constexpr Operation kRead{.name = "read_access", .type = wire::FrameType::kAccess};
   return NewCall(kRead, o);
 }
 
 CallPtr AsyncCalls::MakeChangeAccess(const AccessChange& change, const CallOptions& o) {
-  static constexpr Operation kChange{.name = "change_access", .newer = kUsers};
+  static constexpr Operation kChange{.name = "change_access"};
   CallPtr call = NewCall(kChange, o);
   Require(*call, ValidateAccessChange(change));
   if (call->invalid) return call;
   wire::Command command;
   *command.mutable_change_access() = internal::ToWire(change);
-  if (wire::GrantsBackup(command.change_access())) {
-    call->feature = "the backup permission";
-    call->feature_version = wire::kBackupsVersion;
-  } else if (wire::NeedsEtcdAccess(command.change_access())) {
-    call->feature = "etcd's names, passwords and permissions";
-    call->feature_version = wire::kEtcdAccessVersion;
-  }
   call->request = internal::WriteRequest{.command = command.SerializeAsString()};
   return call;
 }

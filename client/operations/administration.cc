@@ -4,7 +4,6 @@
 #include <algorithm>
 
 #include "client/operations/make_call.h"
-#include "client/proto/access_features.h"
 #include "client/proto/wire.pb.h"
 
 namespace quorate {
@@ -19,18 +18,14 @@ internal::CallPtr NewCommandCall(const internal::Operation& operation, const wir
 
 internal::CallPtr NewBackupsCall(const wire::Command& command, const CallOptions& o) {
   static constexpr internal::Operation kUpdate{.name = "update_backups", .repeatable = true};
-  internal::CallPtr call = NewCommandCall(kUpdate, command, o);
-  call->feature = "backup records";
-  call->feature_version = wire::kBackupsVersion;
-  return call;
+  return NewCommandCall(kUpdate, command, o);
 }
 
 }  // namespace
 
 internal::CallPtr AsyncCalls::MakeRevokeSessions(const SessionSelection& selection,
                                                  const CallOptions& o) {
-  static constexpr internal::Operation kRevoke{.name = "revoke_sessions",
-                                               .newer = "revoking sessions"};
+  static constexpr internal::Operation kRevoke{.name = "revoke_sessions"};
   wire::Command command;
   wire::RevokeSessions& revoke = *command.mutable_revoke_sessions();
   revoke.mutable_id()->Assign(selection.ids.begin(), selection.ids.end());
@@ -45,7 +40,7 @@ internal::CallPtr AsyncCalls::MakeRevokeSessions(const SessionSelection& selecti
 }
 
 internal::CallPtr AsyncCalls::MakeStartVerification(const StateRange& range, const CallOptions& o) {
-  static constexpr internal::Operation kVerify{.name = "verify", .newer = "replica verification"};
+  static constexpr internal::Operation kVerify{.name = "verify"};
   wire::Command command;
   command.mutable_verify()->set_first(range.first);
   command.mutable_verify()->set_last(range.last);
@@ -66,7 +61,7 @@ internal::CallPtr AsyncCalls::MakeRecordBackup(const SnapshotTaken& snapshot,
   internal::CallPtr call = NewBackupsCall(command, o);
   if (time_us <= 0) {
     Reject(*call, internal::Invalid("the age of the snapshot's data is unknown, because its node "
-                                    "had not reached a leader or runs an older release"));
+                                    "had not reached a leader"));
   }
   return call;
 }
@@ -88,15 +83,12 @@ internal::CallPtr AsyncCalls::MakeChangeGlobal(const GlobalChange& change, const
   static_assert(kMinGlobalWait == std::chrono::microseconds(wire::kMinGlobalWaitUs) &&
                 kMaxGlobalWait == std::chrono::microseconds(wire::kMaxGlobalWaitUs));
   static constexpr internal::Operation kChange{.name = "change_global", .repeatable = true};
-  constexpr std::uint32_t kGlobalPrefixesVersion = 18;
   wire::Command command;
   wire::ChangeGlobal& request = *command.mutable_change_global();
   if (change.add) request.set_add(*change.add);
   if (change.remove) request.set_remove(*change.remove);
   request.set_wait_us(static_cast<std::uint64_t>(change.wait.count()));
   internal::CallPtr call = NewCommandCall(kChange, command, o);
-  call->feature = "global prefixes";
-  call->feature_version = kGlobalPrefixesVersion;
   const std::size_t bytes = request.add().size() + request.remove().size();
   if (change.add && change.remove) {
     Reject(*call, internal::Invalid("one change can either add or remove a prefix"));

@@ -13,7 +13,6 @@ namespace quorate {
 namespace internal {
 namespace {
 
-constexpr std::string_view kHistoryFeature = "history";
 constexpr Operation kChangeHistory{.name = "change_history"};
 constexpr Operation kCompactHistory{.name = "compact_history"};
 constexpr Operation kReadHistory{.name = "read_history", .type = wire::FrameType::kHistory};
@@ -45,7 +44,7 @@ CallPtr NewHistoryWrite(const Operation& operation, const CallOptions& o,
                              .request_id = o.request_id,
                              .cancellation = o.cancellation,
                              .traceparent = o.traceparent};
-  return NewHistoryVersionWrite(operation, kHistoryFeature, options, std::move(arguments), command);
+  return NewCommandWrite(operation, options, std::move(arguments), command);
 }
 
 CallPtr NewCompaction(const Token& floor, const CallOptions& o) {
@@ -56,7 +55,7 @@ CallPtr NewCompaction(const Token& floor, const CallOptions& o) {
 }
 
 CallPtr NewHistoryRead(const VersionQuery& query, const ReadOptions& o) {
-  CallPtr call = NewMetadataRead(kReadHistory, kHistoryFeature, o);
+  CallPtr call = NewMetadataRead(kReadHistory, o);
   call->request = HistoryRequest{.versions = query};
   return call;
 }

@@ -32,13 +32,13 @@ Validation<ErrorPtr> ValidateLeaseTtl(std::chrono::milliseconds ttl) {
 
 CallPtr NewWriteOfLease(const Operation& operation, std::uint64_t id, const WriteOptions& o,
                         const wire::Command& command) {
-  CallPtr call = NewHistoryVersionWrite(operation, kLeasesFeature, o, ValidateLeaseId(id), command);
+  CallPtr call = NewCommandWrite(operation, o, ValidateLeaseId(id), command);
   if (auto* request = std::get_if<WriteRequest>(&call->request)) request->lease = id;
   return call;
 }
 
 CallPtr NewLeaseRead(LeaseRequest request, const ReadOptions& o) {
-  CallPtr call = NewMetadataRead(kReadLeases, kLeasesFeature, o);
+  CallPtr call = NewMetadataRead(kReadLeases, o);
   call->request = std::move(request);
   return call;
 }
@@ -51,9 +51,8 @@ internal::CallPtr AsyncLeaseCalls::MakeGrantLease(std::chrono::milliseconds ttl,
   wire::Command command;
   command.mutable_grant_lease()->set_id(o.lease);
   command.mutable_grant_lease()->set_ttl_us(internal::ToMicroseconds(ttl));
-  return internal::NewHistoryVersionWrite(internal::kGrantLease, internal::kLeasesFeature,
-                                          WriteOptions(o).Lease(0), internal::ValidateLeaseTtl(ttl),
-                                          command);
+  return internal::NewCommandWrite(internal::kGrantLease, WriteOptions(o).Lease(0),
+                                   internal::ValidateLeaseTtl(ttl), command);
 }
 
 internal::CallPtr AsyncLeaseCalls::MakeKeepLease(std::uint64_t id, const WriteOptions& o) {

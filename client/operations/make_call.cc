@@ -68,8 +68,7 @@ constexpr Operation kGet{.name = "get", .type = FrameType::kGet};
 constexpr Operation kMultiGet{.name = "multi_get", .type = FrameType::kMultiGet};
 constexpr Operation kScan{.name = "scan", .type = FrameType::kScan};
 constexpr Operation kStatus{.name = "status", .type = FrameType::kStatus};
-constexpr Operation kObserve{
-    .name = "observe", .type = FrameType::kObserve, .newer = "diagnostic requests"};
+constexpr Operation kObserve{.name = "observe", .type = FrameType::kObserve};
 constexpr Operation kSnapshot{.name = "snapshot", .type = FrameType::kSnapshot};
 constexpr Operation kReadSnapshot{.name = "read_snapshot", .type = FrameType::kSnapshotRead};
 
@@ -120,10 +119,8 @@ CallPtr NewScan(const Range& range, Cursor cursor, const ScanOptions& o) {
 
 // Reads.
 
-CallPtr internal::NewMetadataRead(const Operation& operation, std::string_view feature,
-                                  const ReadOptions& o) {
+CallPtr internal::NewMetadataRead(const Operation& operation, const ReadOptions& o) {
   CallPtr call = NewPointRead(operation, o);
-  call->feature = feature;
   const auto reads_past = [](const Rung& rung) { return rung.level.as_of.has_value(); };
   if (o.level.as_of || std::ranges::any_of(o.sla, reads_past)) {
     Reject(*call, Invalid("the level as-of applies only to gets, multi-gets and scans"));

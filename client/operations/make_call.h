@@ -51,7 +51,7 @@ CallPtr NewCall(const Operation& operation, const AnyOptions& o) {
   return call;
 }
 
-// Returns a read of the history's or the leases' current state. `feature` is for error messages.
-CallPtr NewMetadataRead(const Operation& operation, std::string_view feature, const ReadOptions& o);
+// Returns a read of the history's or the leases' current state.
+CallPtr NewMetadataRead(const Operation& operation, const ReadOptions& o);
 
 }  // namespace quorate::internal

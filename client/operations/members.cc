@@ -15,12 +15,6 @@ using internal::NewCall;
 using internal::Operation;
 using wire::FrameType;
 
-namespace {
-
-constexpr std::string_view kMemberRequests = "membership requests";  // for Operation::newer
-
-}  // namespace
-
 std::string_view ToString(MemberRole role) {
   switch (role) {
     case MemberRole::kNone:
@@ -34,8 +28,7 @@ std::string_view ToString(MemberRole role) {
 }
 
 CallPtr AsyncCalls::MakeListMembers(const CallOptions& o) {
-  static constexpr Operation kList{
-      .name = "list_members", .type = FrameType::kMembers, .newer = kMemberRequests};
+  static constexpr Operation kList{.name = "list_members", .type = FrameType::kMembers};
   CallPtr call = NewCall(kList, o);
   call->request = internal::MembersRequest{};
   return call;
@@ -43,10 +36,8 @@ CallPtr AsyncCalls::MakeListMembers(const CallOptions& o) {
 
 CallPtr AsyncCalls::MakeChangeMembers(const std::vector<MemberChange>& changes,
                                       const CallOptions& o) {
-  static constexpr Operation kChange{.name = "change_members",
-                                     .type = FrameType::kMembers,
-                                     .newer = kMemberRequests,
-                                     .changes_cluster = true};
+  static constexpr Operation kChange{
+      .name = "change_members", .type = FrameType::kMembers, .changes_cluster = true};
   CallPtr call = NewCall(kChange, o);
   call->request = internal::MembersRequest{.changes = changes, .force = o.force};
   if (changes.empty()) Reject(*call, Invalid("the list of membership changes is empty"));
@@ -63,10 +54,8 @@ CallPtr AsyncCalls::MakeChangeMembers(const std::vector<MemberChange>& changes,
 }
 
 CallPtr AsyncCalls::MakeMoveLeader(std::uint64_t to, const CallOptions& o) {
-  static constexpr Operation kMoveLeader{.name = "move_leader",
-                                         .type = FrameType::kLead,
-                                         .newer = kMemberRequests,
-                                         .changes_cluster = true};
+  static constexpr Operation kMoveLeader{
+      .name = "move_leader", .type = FrameType::kLead, .changes_cluster = true};
   CallPtr call = NewCall(kMoveLeader, o);
   call->request = internal::MoveLeaderRequest{.to = to};
   return call;

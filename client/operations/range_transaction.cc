@@ -180,8 +180,7 @@ internal::CallPtr AsyncHistoryCalls::MakeRangeTransaction(const RangeTransaction
     valid = internal::TooLarge("a transaction", bytes, wire::kMaxRangeTransactionBytes);
   }
   if (o.session) internal::NoteAttachedKeys(o.session, command.range_transaction());
-  return internal::NewHistoryVersionWrite(kRangeTransaction, "range transactions", o,
-                                          std::move(valid), command);
+  return internal::NewCommandWrite(kRangeTransaction, o, std::move(valid), command);
 }
 
 }  // namespace quorate

@@ -56,9 +56,9 @@ internal::CallPtr AsyncCalls::MakeOpenSession(const SessionOptions& options, con
     return call;
   }
   call->request = internal::OpenSessionRequest{
-      .commands = {internal::EncodeCommand(
+      .command = internal::EncodeCommand(
           wire::Command::kOpenSessionFieldNumber,
-          {{wire::OpenSession::kTtlUsFieldNumber, static_cast<std::uint64_t>(ttl_us)}})},
+          {{wire::OpenSession::kTtlUsFieldNumber, static_cast<std::uint64_t>(ttl_us)}}),
       .options = options};
   return call;
 }
@@ -76,24 +76,19 @@ internal::CallPtr AsyncCalls::MakeCloseSession(const Session& session, const Cal
 
 namespace internal {
 
-void AddOpeningWrite(Call& call, const Transaction& first, const RangeTransaction& preferred) {
+bool AddOpeningWrite(Call& call, const RangeTransaction& first) {
   auto* open = std::get_if<OpenSessionRequest>(&call.request);
-  if (open == nullptr) return;  // the call is invalid
-  // The caller gets the error when it sends the transaction by itself.
-  std::optional<std::string> encoded = EncodeSessionTransaction(first);
-  std::optional<std::string> with_ranges = EncodeRangeTransaction(preferred);
-  if (!encoded || !with_ranges) return;
+  std::optional<std::string> transaction = EncodeRangeTransaction(first);
+  if (open == nullptr || !transaction) return false;
   open->token = NewOpeningToken();
   wire::Command command;
   wire::Opening& opening = *command.mutable_opening();
   opening.set_ttl_us(
       static_cast<std::uint64_t>(std::chrono::microseconds(open->options.ttl).count()));
   opening.set_token(open->token);
-  opening.set_or_open_only(true);
-  const std::string suffix = command.SerializeAsString();  // fields may come in any order
-  open->commands[OpenSessionRequest::kWithTransaction] = *std::move(encoded) + suffix;
-  open->commands[OpenSessionRequest::kWithRangeTransaction] = *std::move(with_ranges) + suffix;
-  open->form = OpenSessionRequest::kWithTransaction;
+  // Fields may come in any order.
+  open->command = *std::move(transaction) + command.SerializeAsString();
+  return true;
 }
 
 CallPtr MakeKeepSessionCall(const std::shared_ptr<SessionState>& session) {
@@ -112,8 +107,6 @@ CallPtr MakeReportReceivedCall(const std::shared_ptr<SessionState>& session,
   keep.mutable_received()->Add(received.begin(), received.end());
   CallPtr call = MakeKeepSessionCall(session);
   call->request = WriteRequest{.command = command.SerializeAsString()};
-  call->feature = "reports of received results";
-  call->feature_version = wire::kReceivedResultsVersion;
   return call;
 }
 

@@ -9,10 +9,10 @@
 
 namespace quorate::internal {
 
-// Makes a call from MakeOpenSession() execute `first` as the session's first write, if the cluster
-// supports that. A cluster that also accepts a range transaction there receives `preferred`, whose
-// operations must each name one key. The call's handler takes an OpenedSession.
-void AddOpeningWrite(Call& call, const Transaction& first, const RangeTransaction& preferred);
+// Makes a call from MakeOpenSession() execute `first`, whose operations must each name one key, as
+// the session's first write. The call's handler must then take an OpenedSession. Returns false, and
+// changes nothing, if the call or the transaction is invalid.
+bool AddOpeningWrite(Call& call, const RangeTransaction& first);
 
 CallPtr MakeKeepSessionCall(const std::shared_ptr<SessionState>& session);
 // A keep-alive that lets the cluster drop the results of `received`.

@@ -1,7 +1,6 @@
 // Calls that write keys. Each function defines one operation: its name, validation and encoding.
 #include "client/operations/writes.h"
 
-#include <algorithm>
 #include <limits>
 #include <utility>
 #include <variant>
@@ -93,8 +92,6 @@ void AddIdempotencyKey(internal::Call& call, const WriteOptions& o) {
   field.mutable_idempotency()->set_fingerprint(FingerprintOf(command, o));
   static_cast<void>(field.AppendToString(&command));
   call.write.has_idempotency_key = true;
-  call.feature = "idempotency keys";
-  call.feature_version = wire::kIdempotencyVersion;
 }
 
 // An empty session means none, unless it comes from a handle that holds no lock.
@@ -133,7 +130,6 @@ CallPtr NewWrite(const Operation& operation, const WriteOptions& o, Validation<E
     auto& request = call->request.emplace<internal::WriteRequest>();
     request.command = encode();
     request.return_previous = o.return_previous;
-    if (o.lease != 0) call->feature = internal::kLeasesFeature;
     if (!o.idempotency_key.empty()) AddIdempotencyKey(*call, o);
   }
   return call;
@@ -141,13 +137,9 @@ CallPtr NewWrite(const Operation& operation, const WriteOptions& o, Validation<E
 
 }  // namespace
 
-CallPtr internal::NewHistoryVersionWrite(const Operation& operation, std::string_view feature,
-                                         const WriteOptions& o, Validation<ErrorPtr> arguments,
-                                         const Command& command) {
-  CallPtr call =
-      NewWrite(operation, o, std::move(arguments), [&] { return EncodeMessage(command); });
-  if (o.idempotency_key.empty()) call->feature = feature;
-  return call;
+CallPtr internal::NewCommandWrite(const Operation& operation, const WriteOptions& o,
+                                  Validation<ErrorPtr> arguments, const Command& command) {
+  return NewWrite(operation, o, std::move(arguments), [&] { return EncodeMessage(command); });
 }
 
 CallPtr AsyncCalls::MakePut(std::string_view key, std::string_view value, const WriteOptions& o) {
@@ -264,7 +256,7 @@ CallPtr AsyncCalls::MakeCompareAndSet(std::string_view key, const Expectation& e
 CallPtr internal::MakeReplaceKeepingTtl(std::string_view key, std::uint64_t revision,
                                         std::string_view value, const WriteOptions& o) {
   if (o.attach) NoteAttachedKey(o.session, key);
-  CallPtr call = NewWrite(kCompareAndSet, o, ValidateKeyAndValue(key, value), [&] {
+  return NewWrite(kCompareAndSet, o, ValidateKeyAndValue(key, value), [&] {
     return EncodeCommand(Command::kCompareAndSetFieldNumber,
                          {{wire::CompareAndSet::kKeyFieldNumber, key},
                           {wire::CompareAndSet::kValueFieldNumber, value},
@@ -272,9 +264,6 @@ CallPtr internal::MakeReplaceKeepingTtl(std::string_view key, std::uint64_t revi
                           {wire::CompareAndSet::kAttachFieldNumber, o.attach},
                           {wire::CompareAndSet::kKeepTtlFieldNumber, true}});
   });
-  call->feature = "keeping a TTL";
-  call->feature_version = std::max(call->feature_version, wire::kRangeUpdatesVersion);
-  return call;
 }
 
 // Transactions.
@@ -323,8 +312,8 @@ Validation<ErrorPtr> ValidateTransaction(const Transaction& transaction, bool wi
   return {};
 }
 
-// Servers before 0.3.0 have no <= and >=. This rewrites them to an equivalent < or >, if one
-// exists.
+// Rewrites <= and >= to an equivalent < or >, if one exists. This is part of the fingerprint of an
+// idempotency key, so a change would make a retry by another release count as a different write.
 void PreferStrictRelation(wire::Compare& compare) {
   using Int = std::numeric_limits<std::int64_t>;
   constexpr std::uint64_t kNoIndex = std::numeric_limits<std::uint64_t>::max();  // no key has it
@@ -399,30 +388,15 @@ std::string Encode(const Transaction& transaction) {
 
 }  // namespace
 
-std::optional<std::string> internal::EncodeSessionTransaction(const Transaction& transaction) {
-  if (!ValidateTransaction(transaction, /*with_session=*/true)) return std::nullopt;
-  std::string encoded = quorate::Encode(transaction);
-  if (encoded.size() + kMaxSessionRefBytes > wire::kMaxTransactionBytes) return std::nullopt;
-  return encoded;
-}
-
 CallPtr AsyncCalls::MakeExecute(const Transaction& transaction, const WriteOptions& o) {
   static constexpr Operation kTransaction{.name = "transaction"};
-  static constexpr Operation kWithNumbers{.name = "transaction", .newer = "numeric comparisons"};
-  const bool numbers = std::any_of(
-      transaction.when.begin(), transaction.when.end(),
-      [](const Compare& one) { return std::holds_alternative<Compare::Integer>(one.with); });
-  bool leases = false;
   for (const auto* branch : {&transaction.then, &transaction.otherwise}) {
     for (const Change& change : *branch) {
       if (change.attach) NoteAttachedKey(o.session, change.key);
-      leases = leases || change.lease != 0;
     }
   }
-  CallPtr call = NewWrite(numbers ? kWithNumbers : kTransaction, o,
-                          ValidateTransaction(transaction, bool(o.session)),
+  CallPtr call = NewWrite(kTransaction, o, ValidateTransaction(transaction, bool(o.session)),
                           [&] { return Encode(transaction); });
-  if (leases && o.idempotency_key.empty()) call->feature = internal::kLeasesFeature;
   const std::size_t bytes = BodyOf(call->request).size();
   if (bytes > wire::kMaxTransactionBytes) {
     Reject(*call, TooLarge("a transaction", bytes, wire::kMaxTransactionBytes));

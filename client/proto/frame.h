@@ -24,20 +24,7 @@ class MessageLite;
 namespace quorate::wire {
 
 inline constexpr std::uint8_t kProtocolVersion = 1;
-// The HelloReply.scan_version from which a node has separators, and one cursor for each page.
-inline constexpr std::uint32_t kListingScanVersion = 1;
-// The one from which it has ScanRequest.close.
-inline constexpr std::uint32_t kClosingScanVersion = 2;
-
-// The values of HelloReply.feature_version from which a node has these features.
-inline constexpr std::uint32_t kGuardKeyVersion = 9;
-inline constexpr std::uint32_t kMemberNoticesVersion = 9;
-inline constexpr std::uint32_t kOpeningVersion = 10;
-inline constexpr std::uint32_t kHistoryVersion = 11;  // also range transactions and leases
-inline constexpr std::uint32_t kRangeUpdatesVersion = 13;  // also CompareAndSet.keep_ttl
-inline constexpr std::uint32_t kIdempotencyVersion = 17;
-inline constexpr std::uint32_t kReceivedResultsVersion = 20;
-inline constexpr std::uint32_t kRangeOpeningVersion = 22;  // of the cluster
+inline constexpr std::uint32_t kScanVersion = 2;      // HelloReply.scan_version
 inline constexpr std::size_t kFrameHeaderBytes = 20;  // up to and including the header length
 
 // The values are on the wire: never renumber. A reply has its request's type and id.

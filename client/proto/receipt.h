@@ -11,8 +11,7 @@
 
 namespace quorate::wire {
 
-// In a Hello frame, this flag asks for receipts. In the reply, it promises them. Releases before
-// 0.15.0 ignore it.
+// In a Hello frame, this flag asks for receipts. In the reply, it promises them.
 inline constexpr std::uint16_t kFlagReceipts = 2;
 
 // The shortest time between two receipts. It is half of the silence after which a client pings.

@@ -129,7 +129,7 @@ class KeyFollower final : public ComposedOperation<Token> {
 }  // namespace
 
 void WatchFallback::OnWatchFailed(const Error& error) {
-  if (error.code == ErrorCode::kDenied || error.code == ErrorCode::kUnsupported) {
+  if (error.code == ErrorCode::kDenied) {
     poll_until_ = Clock::now() + kPollTimeAfterDenial;
   } else {
     poll_until_ = Clock::now() + kPollTimeAfterFailure;

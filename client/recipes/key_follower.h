@@ -12,7 +12,7 @@
 namespace quorate::internal {
 
 // Decides when a recipe polls instead of watching. A watch fails if the user lacks the permission
-// or has used up the quota, or if the nodes are too old.
+// or has used up the quota.
 class WatchFallback {
  public:
   bool polling() const { return Clock::now() < poll_until_; }

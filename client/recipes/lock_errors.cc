@@ -51,8 +51,7 @@ bool IsPermanentLockError(const Error& error) {
 }
 
 bool PreventsQueueing(const Error& error) {
-  return error.code == ErrorCode::kDenied || error.code == ErrorCode::kTooLarge ||
-         error.code == ErrorCode::kUnsupported;
+  return error.code == ErrorCode::kDenied || error.code == ErrorCode::kTooLarge;
 }
 
 }  // namespace quorate::internal

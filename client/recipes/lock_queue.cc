@@ -80,7 +80,7 @@ Range LockQueue::BeginScan() {
 }
 
 void LockQueue::OnScanned(const ScanPage& page) {
-  for (const Item& item : page.items) SetFound(item, page.marks_attached);
+  for (const Item& item : page.items) SetFound(item);
 }
 
 void LockQueue::EndScan() {
@@ -111,14 +111,12 @@ std::vector<std::string> LockQueue::KeysToCheck() const {
 }
 
 void LockQueue::OnChecked(const std::vector<Item>& found) {
-  // This waiter's own key is marked as attached, unless the node is older than 0.3.0.
-  const bool marks_attached = std::ranges::any_of(found, &Item::attached);
   for (const std::string& key : KeysToCheck()) {
     const auto item = std::ranges::find(found, key, &Item::key);
     if (item == found.end()) {
       Set(key, "", 0);
     } else {
-      SetFound(*item, marks_attached);
+      SetFound(*item);
     }
   }
   // Unlike a watch, these keys may not show that a successor has joined.
@@ -143,8 +141,8 @@ void LockQueue::Set(std::string_view key, std::string_view value, std::uint64_t 
   }
 }
 
-void LockQueue::SetFound(const Item& item, bool marks_attached) {
-  const bool ignored = marks_attached && !item.attached && item.key != last_key_;
+void LockQueue::SetFound(const Item& item) {
+  const bool ignored = !item.attached && item.key != last_key_;
   Set(item.key, item.value, ignored ? 0 : item.revision);
 }
 

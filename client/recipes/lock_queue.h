@@ -11,7 +11,7 @@
 // - The `last` key tells a new waiter its predecessor. It is attached to the session of the last
 //   waiter. When that waiter leaves, its predecessor sees that and writes the key again. An orderly
 //   departure covers this moment with a key that has a TTL.
-// - Newcomers that cannot test a range, because they or their cluster are older, test that key.
+// - A newcomer whose session is already open sends a plain transaction, which tests that key.
 #pragma once
 
 #include <cstdint>
@@ -72,7 +72,7 @@ class LockQueue {
   Transaction Leave() const;
 
  private:
-  void SetFound(const Item& item, bool marks_attached);
+  void SetFound(const Item& item);
   void SetNeighbour(std::string_view key, bool exists);
 
   const std::string lock_;

@@ -66,11 +66,8 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
                                   .token = read->token});
     }
     revision_ = read->revision;
-    // A remaining time of zero would mean that the key never expires.
-    const milliseconds kept = read->ttl ? std::max(*read->ttl, milliseconds(1)) : milliseconds(0);
     const bool replaces_lease = options_.attach || options_.ttl > milliseconds(0);
     lease_ = options_.lease.value_or(replaces_lease ? 0 : read->lease);
-    ttl_ = options_.ttl.value_or(lease_ != 0 ? milliseconds(0) : kept);
     const bool keeps_lease = lease_ == read->lease && !options_.attach;
     keeps_ttl_ = read->found && !options_.ttl && (lease_ == 0 || keeps_lease) &&
                  next_.kind == NewValue::Kind::kPut;
@@ -93,7 +90,7 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
       return SubmitStep(MakeReplaceKeepingTtl(key_, revision_, next_.value, options),
                         &UpdateOperation::OnWritten);
     }
-    options.Ttl(ttl_).Lease(lease_);
+    options.Ttl(options_.ttl.value_or(milliseconds(0))).Lease(lease_);
     SubmitStep(Calls::MakeCompareAndSet(key_, AtRevision{revision_}, next_.value, options),
                &UpdateOperation::OnWritten);
   }
@@ -106,9 +103,7 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
     RangeTransaction replace;
     replace.When(RangeCompare::Revision(key_, Relation::kEqual, revision_))
         .Then(RangePut{.key = key_, .value = next_.value, .keep_expiry = true});
-    CallPtr call = Calls::MakeRangeTransaction(replace, options);
-    call->feature_version = std::max(call->feature_version, wire::kRangeUpdatesVersion);
-    SubmitStep(std::move(call), &UpdateOperation::OnReplaced);
+    SubmitStep(Calls::MakeRangeTransaction(replace, options), &UpdateOperation::OnReplaced);
   }
 
   void OnReplaced(Result<RangeTransactionReply> reply) {
@@ -136,9 +131,6 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
   // is safe to resend. An absent key can become absent again.
   void OnWriteFailed(Error error) {
     if (error.code == ErrorCode::kCompareFailed) return OnConflict();
-    // An older cluster can only take the TTL that was read.
-    const bool unsupported = error.code == ErrorCode::kUnsupported && !error.maybe_applied();
-    if (unsupported && std::exchange(keeps_ttl_, false)) return Write();
     if (!error.maybe_applied()) return Fail(std::move(error));
     const bool resend = error.code == ErrorCode::kConnectionLost && revision_ != 0 &&
                         TimeLeft() >= kMinUpdateRetryTime;
@@ -180,7 +172,6 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
   std::uint64_t revision_ = 0;  // that `next_` was computed from
   // The cluster keeps the TTL, because the comparison does not notice a touch after the read.
   bool keeps_ttl_ = false;
-  milliseconds ttl_{0};
   std::uint64_t lease_ = 0;
   std::optional<Error> unknown_;  // of a write that may have been applied
 };

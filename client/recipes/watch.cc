@@ -16,8 +16,7 @@ namespace {
 
 using std::chrono::milliseconds;
 
-constexpr internal::Operation kNextChanges{
-    .name = "watch", .type = wire::FrameType::kWatch, .newer = "watches"};
+constexpr internal::Operation kNextChanges{.name = "watch", .type = wire::FrameType::kWatch};
 // The router ends a call soon after its quiet time, unless a large entry is still arriving. That
 // may take this much longer.
 constexpr milliseconds kEntryTransferTime = std::chrono::minutes(10);

@@ -54,15 +54,11 @@ void EnableHistory(Options options, const HistoryOptions& history,
                    std::chrono::milliseconds timeout) {
   Client client(std::move(options));
   Result<HistoryReply> enabled;
-  // A new cluster needs a moment to agree on its feature version.
   WaitUntil(timeout, [&] {
     enabled = client.EnableHistory(history, {.timeout = timeout});
-    return enabled || (enabled.error().cause != ErrorCause::kFeatureVersion &&
-                       !enabled.error().maybe_applied());
+    return enabled || !enabled.error().maybe_applied();
   });
   if (enabled) return;
-  // The default must not break the tests of a server release without history.
-  if (history.prefix.empty() && enabled.error().code == ErrorCode::kUnsupported) return;
   throw std::runtime_error("cannot enable history: " + ToString(enabled.error()));
 }
 

@@ -5,7 +5,7 @@
 
 #include "client/common/fnv.h"
 #include "client/proto/access_basis.h"
-#include "client/proto/access_features.h"
+#include "client/proto/password_hash.h"
 #include "client/tls/password.h"
 
 namespace quorate::internal {
@@ -83,7 +83,7 @@ User DecodeUser(const wire::User& from) {
 // Turning access control on or off affects every user, so such a change has no narrower basis.
 void EncodeCondition(const Access& seen, wire::ChangeAccess& change) {
   change.set_after(seen.index);
-  if (!seen.accepts_basis || change.has_enforced()) return;
+  if (change.has_enforced()) return;
   wire::ByName<wire::User> users;
   wire::ByName<wire::Role> roles;
   for (const User& user : seen.users) {

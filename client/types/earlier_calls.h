@@ -29,9 +29,10 @@ inline bool HoldsForAllCalls(const Error& error) {
       return true;
     case ErrorCode::kTooLarge:
       return error.cause != ErrorCause::kResultLimit;  // an earlier limit may have been higher
-    // A cluster never loses a feature, but another connection may have other TLS settings.
+    // A cluster never loses a feature. A failed handshake, which is not final, says nothing about
+    // the connections of other clients.
     case ErrorCode::kUnsupported:
-      return error.cause != ErrorCause::kTls;
+      return error.error_class == ErrorClass::kFinal && error.cause != ErrorCause::kTls;
     default:
       return false;
   }

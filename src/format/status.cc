@@ -6,7 +6,6 @@
 #include <utility>
 
 #include "client/net/status_codec.h"
-#include "client/proto/frame.h"
 #include "src/format/backups.h"
 #include "src/format/history.h"
 #include "src/format/replies.h"
@@ -65,7 +64,7 @@ class StatusWriter {
     if (status_.feature_hold != 0) json_["feature_hold"] = status_.feature_hold;
     json_["frozen"] = status_.frozen;
     json_["open_to_all"] = status_.open_to_all;
-    if (http_ || !status_.member.empty()) json_["member"] = status_.member;
+    json_["member"] = status_.member;
     json_["ready"] = status_.ready;
     if (http_ || !status_.ready) json_["not_ready_reason"] = status_.not_ready_reason;
     AddDisk(status_.disk);
@@ -101,7 +100,7 @@ class StatusWriter {
 
   void AddHistoryAndLeases() {
     if (status_.history) AddHistoryStatus(json_["history"], *status_.history);
-    if (status_.feature_version >= wire::kHistoryVersion) json_["leases"] = status_.leases;
+    json_["leases"] = status_.leases;
   }
 
   void AddBackup() {
@@ -160,7 +159,7 @@ class StatusWriter {
     json["address"] = peer.address;
     json["connected"] = peer.connected;
     json["met"] = peer.met;
-    if (http_ || !peer.member.empty()) json["member"] = peer.member;
+    json["member"] = peer.member;
     AddZoneAndPriority(json, peer.zone, peer.leader_priority);
     if (!peer.not_leader_reason.empty()) json["not_leader_reason"] = peer.not_leader_reason;
     if (!peer.etcd_url.empty()) json["etcd_url"] = peer.etcd_url;

@@ -79,7 +79,7 @@ void CheckAsync(Client& client, const std::string& endpoint, std::uint64_t node)
     return client.AsyncStatus(endpoint, {}, std::forward<decltype(t)>(t));
   });
   const CallOptions there{.timeout = 30s, .node = node};
-  const auto taken = client.AsyncSnapshot(there, asio::use_future).get();
+  const auto taken = client.AsyncTakeStorageSnapshot(there, asio::use_future).get();
   if (SUCCEEDS("AsyncSnapshot", taken)) {
     SUCCEEDS("AsyncReadSnapshot",
              client.AsyncReadSnapshot({.snapshot = taken->id}, there, asio::use_future).get());

@@ -7,14 +7,10 @@ namespace {
 
 using boost::asio::use_future;
 
-// The overloads of 0.5.0 must leave these spellings of earlier releases unambiguous.
+// No overload may make these spellings ambiguous.
 template <typename C>
 constexpr bool kBracesStillWork = requires(C& client, const Compare& compare,
                                            const Change& change) {
-  { client.Snapshot() } -> std::same_as<Result<SnapshotTaken>>;
-  { client.Snapshot({}) } -> std::same_as<Result<SnapshotTaken>>;
-  { client.Snapshot({.node = 2}) } -> std::same_as<Result<SnapshotTaken>>;
-  { client.AsyncSnapshot({}, use_future).get() } -> std::same_as<Result<SnapshotTaken>>;
   std::mem_fn(&C::Execute);
   { client.Execute({}) } -> std::same_as<Result<TransactionReply>>;
   { client.Execute({.then = {change}}) } -> std::same_as<Result<TransactionReply>>;
@@ -112,7 +108,7 @@ void CheckLeases(Client& client) {
   SUCCEEDS("a put with a lease", client.Put("compat/leased", "1", {.lease = id}));
   SUCCEEDS("Change::Lease", client.Execute({.then = {Change::Put("compat/also", "1").Lease(id)}}));
   CHECK("GetReply::lease", client.Get("compat/leased").value().lease == id);
-  CHECK("KeepLease", client.KeepLease(id).value().ttl == 1h);
+  CHECK("RenewLease", client.RenewLease(id).value().ttl == 1h);
   CHECK("ReadLease", client.ReadLease(id).value().lease.remaining <= 1h);
   CHECK("ListLeaseKeys", client.ListLeaseKeys(id).value().keys.size() == 2);
   CHECK("ListLeases", client.ListLeases(id - 1).value().leases.at(0).id == id);
@@ -120,11 +116,11 @@ void CheckLeases(Client& client) {
   CHECK("KeepLeaseAlive", keeper && keeper->id() == id && !keeper->lost());
   if (keeper) keeper->Stop();
   CHECK("RevokeLease", client.RevokeLease(id).value().deleted == 2);
-  FAILS_FINALLY("an ended lease", client.KeepLease(id), ErrorCode::kLeaseNotFound);
+  FAILS_FINALLY("an ended lease", client.RenewLease(id), ErrorCode::kLeaseNotFound);
 
   CHECK("AsyncGrantLease",
         client.AsyncGrantLease(1h, {.lease = 7}, use_future).get().value().id == 7);
-  SUCCEEDS("AsyncKeepLease", client.AsyncKeepLease(7, use_future).get());
+  SUCCEEDS("AsyncRenewLease", client.AsyncRenewLease(7, use_future).get());
   SUCCEEDS("AsyncKeepLeaseAlive", client.AsyncKeepLeaseAlive(7, use_future).get());
   SUCCEEDS("AsyncReadLease", client.AsyncReadLease(7, use_future).get());
   SUCCEEDS("AsyncListLeaseKeys", client.AsyncListLeaseKeys(7, "", use_future).get());

@@ -28,9 +28,10 @@ void CheckMembers(Client& client) {
 
 void CheckObserving(Client& client) {
   const std::string node = client.Members().front().address;
-  const auto history = client.Observe(node, "history/1");
+  const auto history = client.ReadDiagnostics(node, "history/1");
   CHECK("Observe", history && history->find("\"seconds\"") != std::string::npos);
-  const auto nothing = client.Observe(node, "no such document", CallOptions().RequestId("mine"));
+  const auto nothing =
+      client.ReadDiagnostics(node, "no such document", CallOptions().RequestId("mine"));
   FAILS("no such document", nothing, ErrorCode::kInvalid);
   CHECK("request_id", !nothing && nothing.error().request_id == "mine");
 }
@@ -123,7 +124,7 @@ void CheckVerification(Client& client) {
   bool served = false;
   for (int i = 0; i < 100 && !served; ++i) {
     std::this_thread::sleep_for(100ms);
-    served = client.Observe(node, document).has_value();
+    served = client.ReadDiagnostics(node, document).has_value();
   }
   CHECK("the document of a verification", served);
   const StateRange keys{.first = "kcompat/", .last = "kcompat0"};

@@ -32,7 +32,7 @@ add_custom_target(fuzz)
 
 # The libFuzzer build compiles only the parsers, since their libraries would bring the whole client with them.
 if(QUORATE_FUZZ)
-  set(PARSERS client/net/codec.cc client/net/error_cause.cc client/net/history_codec.cc client/net/page_codec.cc
+  set(PARSERS client/net/codec.cc client/net/history_codec.cc client/net/page_codec.cc
       client/net/status_codec.cc client/types/access.cc client/tls/openssl_use.cc client/tls/password.cc
       client/call/commands.cc client/call/call_trace.cc
       client/types/level.cc client/types/result.cc client/types/seen.cc client/types/sign_in.cc client/types/token.cc

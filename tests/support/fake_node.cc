@@ -118,6 +118,10 @@ bool FakeSession::TakeFrames() {
       AnswerHello(frame);
       continue;
     }
+    if (frame.type == wire::FrameType::kPing && node_.settings_.confirmation_us == 0) {
+      AnswerPing(frame);
+      continue;
+    }
     ++node_.requests_;
     const FakeRequest request{.type = frame.type,
                               .id = frame.request_id,
@@ -147,7 +151,7 @@ void FakeSession::AnswerHello(const wire::Frame& frame) {
   hello.set_feature_version(settings.feature_version);
   hello.set_cluster_feature_version(settings.cluster_feature_version);
   hello.set_scan_version(settings.scan_version);
-  hello.set_answers_pings(settings.confirmation_us != 0);
+  hello.set_answers_pings(true);
   if (settings.confirmation_us != 0) hello.set_confirmation_us(settings.confirmation_us);
   *hello.mutable_leader() = settings.leader;
   hello.mutable_limits()->set_in_flight_bytes(settings.in_flight_bytes);
@@ -158,6 +162,15 @@ void FakeSession::AnswerHello(const wire::Frame& frame) {
                     std::string_view());
   if (settings.hello_delay.count() == 0) return Raw(std::move(out));
   After(settings.hello_delay, [out](FakeSession& session) { session.Raw(out); });
+}
+
+void FakeSession::AnswerPing(const wire::Frame& frame) {
+  wire::PingReply reply;
+  *reply.mutable_leader() = node_.settings_.leader;
+  std::string out;
+  wire::AppendFrame(out, wire::FrameType::kPing, wire::kFlagReply, frame.request_id, reply,
+                    std::string_view());
+  Raw(std::move(out));
 }
 
 void FakeSession::Reply(const FakeRequest& request, const wire::ReplyHeader& header,

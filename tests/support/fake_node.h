@@ -14,6 +14,7 @@
 #include <thread>
 #include <vector>
 
+#include "client/net/node_release.h"
 #include "client/proto/frame.h"
 #include "client/proto/wire.pb.h"
 
@@ -33,7 +34,7 @@ struct FakeRequest {
   wire::ScanRequest scan() const;
 };
 
-// Called on the node's thread for every request but Hello.
+// Called on the node's thread for every request but Hello, and by default not for pings.
 using Script = std::function<void(FakeSession&, const FakeRequest&)>;
 
 class FakeNode {
@@ -48,11 +49,11 @@ class FakeNode {
     wire::Error hello_error{};
     std::uint64_t in_flight_bytes = 0;
     std::uint16_t port = 0;  // 0: any that is free
-    std::uint32_t feature_version = 0;
+    std::uint32_t feature_version = quorate::internal::kMinNodeFeatureVersion;
     std::uint32_t cluster_feature_version = 0;
     std::uint64_t confirmation_us = 0;  // not 0: it is reported, and pings go to the script
     std::chrono::milliseconds hello_delay{0};
-    std::uint32_t scan_version = 0;
+    std::uint32_t scan_version = wire::kScanVersion;
   };
 
   FakeNode(Settings settings, Script script);
@@ -105,6 +106,7 @@ class FakeSession : public std::enable_shared_from_this<FakeSession> {
   void Read();
   bool TakeFrames();
   void AnswerHello(const wire::Frame& frame);
+  void AnswerPing(const wire::Frame& frame);
 
   FakeNode& node_;
   boost::asio::ip::tcp::socket socket_;

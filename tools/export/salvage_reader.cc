@@ -78,21 +78,15 @@ Result<ScanPage> SalvageReader::Next() {
   const std::size_t end = text.find('\n');
   ScanPage page;
   if (end == std::string_view::npos || !ParseHeading(text.substr(0, end)) ||
-      !internal::DecodeScanPage(text.substr(end + 1), /*keys_only=*/false, page)) {
+      !internal::DecodeScanPage(text.substr(end + 1), page)) {
     return tl::make_unexpected(internal::MakeError(ErrorCode::kProtocol, ErrorClass::kFinal,
                                                    "the node sent a malformed page"));
   }
   return page;
 }
 
-// The name of the document is valid, so a node that rejects it does not know it.
-Error SalvageReader::Explain(Error error) const {
-  if (error.code == ErrorCode::kInvalid) {
-    error.code = ErrorCode::kUnsupported;
-    error.detail = "node " + std::to_string(node_) +
-                   " runs a release that does not support --skip-damaged: upgrade it, or choose "
-                   "another node with --node";
-  } else if (error.code == ErrorCode::kDenied || error.code == ErrorCode::kNotCaughtUp) {
+Error SalvageReader::Explain(Error error) {
+  if (error.code == ErrorCode::kDenied || error.code == ErrorCode::kNotCaughtUp) {
     error.detail +=
         ". With access control, --skip-damaged needs an administrator, or a member's certificate "
         "if the node cannot confirm permissions";

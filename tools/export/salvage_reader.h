@@ -31,7 +31,7 @@ class SalvageReader {
 
  private:
   Result<void> ChooseNode();
-  Error Explain(Error error) const;
+  static Error Explain(Error error);
   bool ParseHeading(std::string_view text);
   std::uint64_t OmittedEntries() const;
 

@@ -71,7 +71,7 @@ struct Access {
   std::vector<Role> roles;
   // For cluster members only: by user name, the keys that sign the tokens of the etcd port.
   std::map<std::string, std::string> token_keys{};
-  bool accepts_basis = false;  // the cluster has feature version 20: see AccessChange::based_on
+  bool accepts_basis = false;  // true in every reply
 };
 
 // All parts of a change are applied atomically.
@@ -85,7 +85,7 @@ struct AccessChange {
   std::optional<std::uint64_t> after{};
   // The unmodified reply from which the change was computed. The change fails with kCompareFailed
   // if a user or role that it affects differs from that reply. It acts like `after` if it sets
-  // `enforced`, or without Access::accepts_basis. `after` takes precedence.
+  // `enforced`. `after` takes precedence.
   std::optional<Access> based_on{};
 };
 

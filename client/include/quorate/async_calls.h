@@ -208,20 +208,8 @@ class AsyncCalls {
     return Initiate<std::string>(MakeObserve(endpoint, document, o),
                                  std::forward<CompletionToken>(token));
   }
-  // An alias of AsyncReadDiagnostics().
-  template <typename CompletionToken>
-  auto AsyncObserve(std::string_view endpoint, std::string_view document, const CallOptions& o,
-                    CompletionToken&& token) {
-    return Initiate<std::string>(MakeObserve(endpoint, document, o),
-                                 std::forward<CompletionToken>(token));
-  }
   template <typename CompletionToken>
   auto AsyncTakeStorageSnapshot(const CallOptions& o, CompletionToken&& token) {
-    return Initiate<SnapshotTaken>(MakeSnapshot(o), std::forward<CompletionToken>(token));
-  }
-  // An alias of AsyncTakeStorageSnapshot().
-  template <typename CompletionToken>
-  auto AsyncSnapshot(const CallOptions& o, CompletionToken&& token) {
     return Initiate<SnapshotTaken>(MakeSnapshot(o), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
@@ -403,19 +391,9 @@ class AsyncCalls {
                             CompletionToken&& token) {
     return AsyncReadDiagnostics(endpoint, document, {}, std::forward<CompletionToken>(token));
   }
-  // An alias of AsyncReadDiagnostics().
-  template <typename CompletionToken>
-  auto AsyncObserve(std::string_view endpoint, std::string_view document, CompletionToken&& token) {
-    return AsyncObserve(endpoint, document, {}, std::forward<CompletionToken>(token));
-  }
   template <typename CompletionToken>
   auto AsyncTakeStorageSnapshot(CompletionToken&& token) {
     return AsyncTakeStorageSnapshot({}, std::forward<CompletionToken>(token));
-  }
-  // An alias of AsyncTakeStorageSnapshot().
-  template <typename CompletionToken>
-  auto AsyncSnapshot(CompletionToken&& token) {
-    return AsyncSnapshot({}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
   auto AsyncListMembers(CompletionToken&& token) {

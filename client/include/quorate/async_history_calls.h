@@ -2,7 +2,6 @@
 // describes the calls, and async_calls.h the rules for their completion tokens.
 #pragma once
 
-#include <concepts>
 #include <cstdint>
 #include <utility>
 
@@ -16,8 +15,6 @@ namespace quorate {
 
 class AsyncHistoryCalls : public AsyncCalls {
  public:
-  using AsyncCalls::AsyncSnapshot;
-
   template <typename CompletionToken>
   auto AsyncEnableHistory(const HistoryOptions& history, const CallOptions& o,
                           CompletionToken&& token) {
@@ -46,8 +43,8 @@ class AsyncHistoryCalls : public AsyncCalls {
   auto AsyncListVersions(const VersionQuery& query, const ReadOptions& o, CompletionToken&& token) {
     return Initiate<HistoryPage>(MakeListVersions(query, o), std::forward<CompletionToken>(token));
   }
-  template <std::same_as<Level> ExactlyLevel, typename CompletionToken>
-  [[nodiscard]] auto AsyncSnapshot(const ExactlyLevel& level, const CallOptions& o,
+  template <typename CompletionToken>
+  [[nodiscard]] auto AsyncSnapshot(const Level& level, const CallOptions& o,
                                    CompletionToken&& token) {
     return Initiate<SnapshotReader>(MakeSnapshotReader(level, o),
                                     std::forward<CompletionToken>(token));
@@ -93,8 +90,8 @@ class AsyncHistoryCalls : public AsyncCalls {
   auto AsyncListVersions(const VersionQuery& query, CompletionToken&& token) {
     return AsyncListVersions(query, ReadOptions(), std::forward<CompletionToken>(token));
   }
-  template <std::same_as<Level> ExactlyLevel, typename CompletionToken>
-  [[nodiscard]] auto AsyncSnapshot(const ExactlyLevel& level, CompletionToken&& token) {
+  template <typename CompletionToken>
+  [[nodiscard]] auto AsyncSnapshot(const Level& level, CompletionToken&& token) {
     return AsyncSnapshot(level, CallOptions(), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>

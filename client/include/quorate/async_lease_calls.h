@@ -23,11 +23,6 @@ class AsyncLeaseCalls : public AsyncHistoryCalls {
   auto AsyncRenewLease(std::uint64_t id, const WriteOptions& o, CompletionToken&& token) {
     return Initiate<LeaseReply>(MakeKeepLease(id, o), std::forward<CompletionToken>(token));
   }
-  // An alias of AsyncRenewLease().
-  template <typename CompletionToken>
-  auto AsyncKeepLease(std::uint64_t id, const WriteOptions& o, CompletionToken&& token) {
-    return Initiate<LeaseReply>(MakeKeepLease(id, o), std::forward<CompletionToken>(token));
-  }
   template <typename CompletionToken>
   auto AsyncRevokeLease(std::uint64_t id, const WriteOptions& o, CompletionToken&& token) {
     return Initiate<LeaseReply>(MakeRevokeLease(id, o), std::forward<CompletionToken>(token));
@@ -61,11 +56,6 @@ class AsyncLeaseCalls : public AsyncHistoryCalls {
   template <typename CompletionToken>
   auto AsyncRenewLease(std::uint64_t id, CompletionToken&& token) {
     return AsyncRenewLease(id, WriteOptions(), std::forward<CompletionToken>(token));
-  }
-  // An alias of AsyncRenewLease().
-  template <typename CompletionToken>
-  auto AsyncKeepLease(std::uint64_t id, CompletionToken&& token) {
-    return AsyncKeepLease(id, WriteOptions(), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
   auto AsyncRevokeLease(std::uint64_t id, CompletionToken&& token) {

@@ -49,7 +49,6 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/version.hpp>
 #include <chrono>
-#include <concepts>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -215,16 +214,10 @@ class Client : public AsyncLeaseCalls {
   // anew, at most twice.
   Result<ScanPage> ScanAll(const Range& range, const ScanOptions& o = {});
 
-  // Fixes a state that satisfies `level`, for any number of reads. kInvalid: history is off. This
-  // is a template, so that an argument in braces selects the alias of TakeStorageSnapshot().
-  template <std::same_as<Level> ExactlyLevel>
-  [[nodiscard]] Result<SnapshotReader> Snapshot(const ExactlyLevel& level,
-                                                const CallOptions& o = {}) {
-    return OpenSnapshot(level, o);
-  }
-  // Switches history on, or changes its limits. Releases before 0.5.0 cannot open the data
-  // afterwards. kInvalid: it is on for another prefix. If it is on for all keys, it stays so. For
-  // administrators.
+  // Fixes a state that satisfies `level`, for any number of reads. kInvalid: history is off.
+  [[nodiscard]] Result<SnapshotReader> Snapshot(const Level& level, const CallOptions& o = {});
+  // Switches history on, or changes its limits. kInvalid: it is on for another prefix. If it is on
+  // for all keys, it stays so. For administrators.
   Result<HistoryReply> EnableHistory(const HistoryOptions& history = {}, const CallOptions& o = {});
   // Switches history off, and discards all earlier versions. For administrators.
   Result<HistoryReply> DisableHistory(const CallOptions& o = {});
@@ -305,21 +298,9 @@ class Client : public AsyncLeaseCalls {
   // Include(), or if Options::recover_after_restore is off.
   void Forget();
 
-  // Aliases. Prefer the names that they call.
-
-  Result<LeaseReply> KeepLease(std::uint64_t id, const WriteOptions& o = {}) {
-    return RenewLease(id, o);
-  }
-  Result<std::string> Observe(std::string_view endpoint, std::string_view document,
-                              const CallOptions& o = {}) {
-    return ReadDiagnostics(endpoint, document, o);
-  }
-  Result<SnapshotTaken> Snapshot(const CallOptions& o = {}) { return TakeStorageSnapshot(o); }
-
  private:
   void BeginClose();
   void EndThread();
-  Result<SnapshotReader> OpenSnapshot(const Level& level, const CallOptions& o);
 };
 
 }  // namespace quorate

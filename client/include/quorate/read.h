@@ -93,7 +93,7 @@ struct Item {
   std::string value{};
   std::uint64_t revision = 0;
   std::optional<std::chrono::milliseconds> ttl{};  // as in GetReply
-  // The key is deleted when a session ends. Set by scans and multi-gets, on nodes from 0.3.0.
+  // The key is deleted when a session ends. Set by scans and multi-gets.
   bool attached = false;
   std::uint64_t create_revision = 0;  // these three are as in GetReply
   std::uint64_t version = 0;
@@ -137,17 +137,15 @@ struct ScanOptions {
   std::optional<bool> session_guarantees{};
   std::string traceparent{};  // as in CallOptions
   bool keys_only = false;     // items have empty values
-  // The scan ends after this many keys, and leaves no cursor open. 0: no limit. Nodes before 0.5.0
-  // ignore it, so only ForEach() and ScanAll() enforce it there.
+  // The scan ends after this many keys, and leaves no cursor open. 0: no limit.
   std::uint64_t limit = 0;
-  // Scan() opens no cursor, and sets ScanPage::resume instead. Nodes before 0.6.0 ignore it, and so
-  // do ForEach() and ScanAll().
+  // Scan() opens no cursor, and sets ScanPage::resume instead. ForEach() and ScanAll() ignore it.
   bool single_page = false;
   std::uint64_t caller = 0;     // as in ReadOptions
   std::uint64_t kept_view = 0;  // as in ReadOptions, with `single_page`
   // Lists one level: keys that contain the separator after the range's prefix appear as one item
   // for each next segment, with Item::is_prefix. Limits and counts then apply to items. At most 256
-  // bytes. kUnsupported: the node is older than 0.19.0.
+  // bytes.
   std::string separator{};
   // The length of that prefix, to list a part of a level. Absent: the length of the longest prefix
   // that covers the range.
@@ -185,7 +183,7 @@ struct ScanPage : ReadReply {
   std::vector<Item> items{};
   std::uint64_t count = 0;  // keys in this page, also with count_only
   Cursor next{};            // false: this was the last page
-  bool marks_attached = false;  // the node sets Item::attached, which nodes before 0.3.0 do not
+  bool marks_attached = false;  // true in every page from a node
   // With single_page: the first key of the rest of the range. Empty: the scan is complete.
   std::string resume{};
 };

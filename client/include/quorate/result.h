@@ -87,7 +87,7 @@ std::string_view ToString(ErrorClass error_class);
 // Distinguishes errors that share a code but need different remedies. Use it instead of the text of
 // Error::detail, which may change.
 enum class ErrorCause : std::uint8_t {
-  kNone = 0,                    // the code says everything, or the node is older than 0.7.0
+  kNone = 0,                    // the code says everything
   kAuthenticationRequired = 1,  // kDenied: the caller has not identified itself as a user
   kAuthenticationFailed = 2,    // kDenied: a wrong or outdated password or token
   kPasswordRequired = 3,        // kDenied: a user name without a password

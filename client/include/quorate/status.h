@@ -22,7 +22,7 @@ struct PeerStatus {
   std::uint64_t lag = 0;    // entries
   std::uint64_t in_flight_bytes = 0;
   std::string state;     // probe | replicate | snapshot
-  std::string member{};  // voter | learner | none; empty: its release does not say
+  std::string member{};  // voter | learner | none
   std::string zone{};  // these two as last reported by the peer
   std::uint32_t leader_priority = 0;
   // Set by a leader for a peer with a higher priority: why that peer does not lead.
@@ -111,7 +111,7 @@ struct NodeStatus {
   std::optional<HistoryStatus> history{};  // absent: history was never on
   std::uint64_t leases = 0;
   std::string etcd_url{};  // as in MemberInfo
-  std::optional<BackupStatus> backup{};  // absent below feature version 15
+  std::optional<BackupStatus> backup{};
   std::uint32_t feature_hold = 0;  // --hold-feature-version; 0: off
   std::chrono::microseconds global_wait{0};  // 0: there is no global prefix
   std::uint64_t open_notices = 0;            // writes of global keys that are waiting

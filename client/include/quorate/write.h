@@ -35,8 +35,7 @@ struct WriteOptions {
   quorate::Cancellation cancellation{};
   std::string traceparent{};  // as in CallOptions
   // Put, CompareAndSet: the key goes after so long, unless it is written again or touched before. 1
-  // ms to ten years; zero: it stays. Never early, and soon (docs/concepts/ttl.md). kUnsupported: a
-  // node is too old for it.
+  // ms to ten years; zero: it stays. Never early, and soon (docs/concepts/ttl.md).
   std::chrono::milliseconds ttl{0};
   // Put, CompareAndSet: attaches the key to this lease, which excludes `attach` and `ttl`.
   // GrantLease: the id to grant; 0: the cluster chooses one.
@@ -50,7 +49,7 @@ struct WriteOptions {
   std::string idempotency_key{};
   // For gateways, which reserve memory for a result. Each returned record counts as its key, its
   // value and 128 bytes. A larger result changes nothing, and fails with ErrorCause::kResultLimit
-  // and its size in Error::have. 0: no limit. A cluster below feature version 21 ignores it.
+  // and its size in Error::have. 0: no limit.
   std::size_t max_result_bytes = 0;
   // For a member's own gateway: the leader keeps a view of its state for ReadOptions::kept_view.
   bool keeps_view = false;
@@ -110,7 +109,7 @@ enum class Relation : std::uint8_t {
   kLess,
   kGreater,
   kLessOrEqual,
-  kGreaterOrEqual,  // With Compare::Value, every node must run 0.3.0 or later.
+  kGreaterOrEqual,
 };
 
 // A Compare and a Change convert to these parts of a range transaction (range_transaction.h).
@@ -137,7 +136,7 @@ struct Compare {
     return {std::move(key), relation, std::move(value)};
   }
   // The value read as Increment reads it: an absent key has 0, and one that holds no number fails
-  // the transaction with kNotANumber. kUnsupported: a node is too old for it.
+  // the transaction with kNotANumber.
   static Compare Number(std::string key, Relation relation, std::int64_t number) {
     return {std::move(key), relation, Integer{number}};
   }

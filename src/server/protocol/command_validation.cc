@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "client/common/user_name.h"
-#include "client/proto/access_features.h"
 #include "client/proto/limits.h"
+#include "client/proto/password_hash.h"
 #include "client/proto/wire.pb.h"
 #include "src/etcd_access/bcrypt.h"
 #include "src/server/protocol/errors.h"

@@ -165,8 +165,7 @@ TEST(ClientCall, TimesToLiveAreSentWhereThereIsOne) {
   EXPECT_EQ(seen.size(), 4u);
 }
 
-// Releases that know no such comparison take it for an empty one.
-TEST(ClientCall, AnOldNodeIsNamedAsTheReasonWhyItComparesNoNumbers) {
+TEST(ClientCall, ANumericComparisonKeepsTheErrorOfTheNode) {
   wire::Command seen;
   FakeNode node({}, [&](FakeSession& session, const FakeRequest& request) {
     seen = request.command();
@@ -178,11 +177,9 @@ TEST(ClientCall, AnOldNodeIsNamedAsTheReasonWhyItComparesNoNumbers) {
   const auto refused = client.Execute(transaction);
   EXPECT_EQ(seen.transaction().compare(0).number(), -7);
   ASSERT_FALSE(refused);
-  EXPECT_EQ(refused.error().code, ErrorCode::kUnsupported);
+  EXPECT_EQ(refused.error().code, ErrorCode::kInvalid);
   EXPECT_EQ(refused.error().error_class, ErrorClass::kFinal);
-  EXPECT_NE(refused.error().detail.find("numeric comparisons"), std::string::npos);
-  transaction.when = {Compare::Value("n", Relation::kLess, "-7")};
-  EXPECT_EQ(client.Execute(transaction).error().code, ErrorCode::kInvalid);
+  EXPECT_EQ(refused.error().detail, "refused by the script");
 }
 
 TEST(ClientCall, RefusesWhatExceedsALimitWithoutSendingIt) {

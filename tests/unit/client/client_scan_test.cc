@@ -69,7 +69,6 @@ TEST(ClientScan, TheWholeRangeHasTheCertificateThatMetTheLevel) {
   EXPECT_EQ(all->certificate.age, 0us);
 }
 
-// Like an older node, this one names no cause.
 TEST(ClientScan, WaitsForAPlaceAtTheLimit) {
   int open = 0;
   FakeNode node({}, [&open](FakeSession& session, const FakeRequest& request) {
@@ -141,7 +140,7 @@ TEST(ClientSnapshot, IsTakenAndReadAtTheNodeThatIsNamed) {
                   std::to_string(read.offset()) + "+" + std::to_string(read.bytes()));
   });
   Client client(At({other.address(), node.address()}));
-  const auto taken = client.Snapshot({.node = 2});
+  const auto taken = client.TakeStorageSnapshot({.node = 2});
   ASSERT_TRUE(taken) << taken.error().detail;
   EXPECT_EQ(taken->id, 77u);
   EXPECT_EQ(taken->index, 9u);
@@ -169,7 +168,7 @@ TEST(ClientSnapshot, WantsANodeAndPiecesWithinTheLimit) {
 TEST(ClientSnapshot, WithoutRoomAtTheNodeItFailsAtOnce) {
   FakeNode node({}, Refuse(wire::DISK_FULL));
   Client client(At({node.address()}));
-  const auto taken = client.Snapshot({.timeout = 600s, .node = 1});
+  const auto taken = client.TakeStorageSnapshot({.timeout = 600s, .node = 1});
   ASSERT_FALSE(taken);
   EXPECT_EQ(taken.error().code, ErrorCode::kDiskFull);
   EXPECT_EQ(node.requests(), 1);

@@ -173,18 +173,16 @@ TEST(ClientToken, AReplyBehindTheTokenIsNoneAndAnotherNodeIsAsked) {
   EXPECT_EQ(anyway->certificate.applied_index, 10u);
 }
 
-// Of a refusal by the log both count: where it was decided, and the write that it names.
+// The entry that decided a rejection counts as seen, and the error's numbers do not.
 TEST(ClientToken, ARefusalByTheLogHasBeenSeenToo) {
   struct Case {
     wire::Code code;
     std::uint64_t have;
-    std::uint64_t decided;  // 0: the node does not say
+    std::uint64_t decided;  // 0: the write was rejected before the log
     std::uint64_t seen;
   };
   for (const Case& refused :
-       {Case{wire::COMPARE_FAILED, 100, 0, 100}, Case{wire::COMPARE_FAILED, 100, 120, 120},
-        Case{wire::COMPARE_FAILED, 0, 0, 0}, Case{wire::NOT_A_NUMBER, 100, 0, 100},
-        Case{wire::OUT_OF_RANGE, 100, 0, 100}, Case{wire::VALUE_TOO_LARGE, 2'000'000, 0, 0},
+       {Case{wire::COMPARE_FAILED, 100, 120, 120}, Case{wire::NOT_A_NUMBER, 100, 120, 120},
         Case{wire::VALUE_TOO_LARGE, 2'000'000, 120, 120}, Case{wire::TOO_LARGE, 2'000'000, 0, 0}}) {
     FakeNode node({}, [&](FakeSession& session, const FakeRequest& request) {
       if (request.type != wire::FrameType::kWrite) return session.Reply(request, Success(1, 50));

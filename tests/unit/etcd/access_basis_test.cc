@@ -3,7 +3,6 @@
 
 #include "client/types/access.h"
 #include "raft/types.h"
-#include "src/server/protocol/required_feature.h"
 
 namespace quorate::access_basis_test {
 namespace {
@@ -45,21 +44,17 @@ TEST(AccessBasis, ARoleDependsOnItsUsersOnlyWhenItIsRemoved) {
 }
 
 TEST(AccessBasis, TheWholePolicyIsComparedOtherwise) {
-  Access older = Seen();
-  older.accepts_basis = false;
-  for (const AccessChange& change :
-       {AccessChange{.based_on = older}, AccessChange{.enforced = true, .based_on = Seen()},
-        AccessChange{.after = 7, .based_on = Seen()}}) {
+  for (const AccessChange& change : {AccessChange{.enforced = true, .based_on = Seen()},
+                                     AccessChange{.after = 7, .based_on = Seen()}}) {
     EXPECT_EQ(internal::ToWire(change).after(), 7U);
     EXPECT_FALSE(internal::ToWire(change).has_basis());
   }
 }
 
-TEST(AccessBasis, ItNeedsAFeatureVersionAndItsDefinitionIsFixed) {
+TEST(AccessBasis, ItsDefinitionIsFixed) {
   wire::Command command;
   *command.mutable_change_access() =
       internal::ToWire({.removed_roles = {"staff"}, .based_on = Seen()});
-  EXPECT_EQ(server::RequiredFeatureOf(command).version, raft::feature::kMixedWrites);
   EXPECT_EQ(command.change_access().basis(), 0x219ba8084146fcd3U);
 }
 

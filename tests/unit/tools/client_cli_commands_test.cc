@@ -398,14 +398,14 @@ TEST_F(Cli, ARangeIsDeletedInStepsAndEverythingOnlyWithYes) {
 
 TEST_F(Cli, ALockRunsItsCommandWithTheFencingToken) {
   Canned canned;
-  canned.result.set_succeeded(true);
+  canned.result.mutable_range_transaction()->set_succeeded(true);
   canned.header.set_mod_index(42);
   const FakeNode node({}, canned.Script());
   const Output held =
       Run(node.address(), "lock name -- sh -c 'echo token $QUORATE_FENCING_TOKEN; exit 9'");
   EXPECT_EQ(held.code, 9) << held.err;
   EXPECT_EQ(held.out, "token 42\n");
-  EXPECT_EQ(canned.command.close_session().id(), 5u) << "released";
+  EXPECT_EQ(canned.command.close_session().id(), 42u) << "released";
   EXPECT_EQ(Run(node.address(), "lock name -- /no/such/command").code, 127);
   EXPECT_EQ(Run(node.address(), "lock name").code, 2);
   EXPECT_EQ(Run(node.address(), "lock name --ttl 10ms -- true").code, 2);
@@ -413,10 +413,11 @@ TEST_F(Cli, ALockRunsItsCommandWithTheFencingToken) {
 
 TEST_F(Cli, ALockThatAnotherHoldsIs4) {
   Canned canned;
+  canned.header.set_mod_index(7);
+  canned.result.mutable_range_transaction()->add_results()->add_items()->set_mod_index(6);
   const FakeNode node({}, [&](FakeSession& session, const FakeRequest& request) {
-    if (request.type == wire::FrameType::kWrite && request.command().has_transaction()) {
-      EXPECT_TRUE(request.command().transaction().then(0).put().attach());
-      canned.result.add_results()->set_mod_index(6);
+    if (request.type == wire::FrameType::kWrite && request.command().has_opening()) {
+      EXPECT_TRUE(request.command().range_transaction().then(0).put().attach());
     }
     if (request.type == wire::FrameType::kGet) {
       wire::ReplyHeader header = Success(1, 7);
@@ -434,7 +435,7 @@ TEST_F(Cli, ALockThatAnotherHoldsIs4) {
 TEST_F(Cli, ALostSessionEndsTheCommand) {
   // From the second request of the session on the node knows nothing of it.
   Canned canned;
-  canned.result.set_succeeded(true);
+  canned.result.mutable_range_transaction()->set_succeeded(true);
   canned.header.set_found(true);
   canned.header.set_mod_index(42);
   const FakeNode node({}, [&](FakeSession& session, const FakeRequest& request) {

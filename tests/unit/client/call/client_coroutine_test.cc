@@ -122,10 +122,12 @@ awaitable<void> OfSeveralCalls(Client& client) {
 TEST(ClientCoroutine, CallsOfSeveralOthersAreLikeAnyOther) {
   const FakeNode node(
       {}, [store = KeyValueScript(1)](FakeSession& session, const FakeRequest& request) {
-        if (request.type == wire::FrameType::kWrite && request.command().has_transaction()) {
+        if (request.type == wire::FrameType::kWrite && request.command().has_opening()) {
           wire::WriteResult acquired;
-          acquired.set_succeeded(true);
-          return session.Reply(request, Success(1, 99), acquired.SerializeAsString());
+          acquired.mutable_range_transaction()->set_succeeded(true);
+          wire::ReplyHeader header = Success(1, 99);
+          header.set_mod_index(99);
+          return session.Reply(request, header, acquired.SerializeAsString());
         }
         if (request.type != wire::FrameType::kScan) return store(session, request);
         wire::ScanPage page;

@@ -1,8 +1,7 @@
-// As-of levels, and the calls of feature version 11 against old or failing nodes.
+// As-of levels, and the calls for history and leases against failing nodes.
 #include <gtest/gtest.h>
 
 #include <atomic>
-#include <chrono>
 #include <string>
 
 #include "quorate/client.h"
@@ -11,17 +10,11 @@
 namespace quorate::client_as_of_test {
 namespace {
 
-using std::chrono::seconds;
 using testing::At;
 using testing::FakeNode;
 using testing::FakeRequest;
 using testing::FakeSession;
-using testing::MakeHint;
 using testing::Success;
-
-FakeNode::Settings NewNode(std::uint64_t id = 1) {
-  return {.id = id, .feature_version = wire::kHistoryVersion};
-}
 
 wire::ReplyHeader Past(std::uint64_t index) {
   wire::ReplyHeader header = Success(1, index);
@@ -46,7 +39,7 @@ TEST(AsOfLevel, IsParsedAndPrinted) {
 }
 
 TEST(AsOfRead, IgnoresWhatTheClientHasSeenAndChecksTheIndex) {
-  const FakeNode node(NewNode(), [](FakeSession& session, const FakeRequest& request) {
+  const FakeNode node({}, [](FakeSession& session, const FakeRequest& request) {
     const wire::Freshness freshness = request.get().freshness();
     EXPECT_NE(freshness.has_as_of(), freshness.has_token());
     session.Reply(request, freshness.has_as_of() ? Past(5) : Success(1, 9));
@@ -60,45 +53,10 @@ TEST(AsOfRead, IgnoresWhatTheClientHasSeenAndChecksTheIndex) {
 }
 
 TEST(AsOfRead, IsNotRetriedBelowTheFloor) {
-  const FakeNode node(NewNode(), testing::Refuse(wire::COMPACTED));
+  const FakeNode node({}, testing::Refuse(wire::COMPACTED));
   const Error error = Client(At({node.address()})).Get("k", {.level = AsOf(5)}).error();
   EXPECT_EQ(error.error_class, ErrorClass::kFinal);
   EXPECT_EQ(error.attempts, 1);
-}
-
-TEST(OldNode, GetsNothingThatItWouldIgnore) {
-  const FakeNode node({.id = 3, .feature_version = 10},
-                      [](FakeSession& session, const auto& request) {
-                        EXPECT_EQ(request.type, wire::FrameType::kMembers);
-                        session.Refuse(request, wire::UNSUPPORTED);
-                      });
-  Client client(At({node.address()}));
-  for (const Error& error :
-       {client.Get("k", {.level = AsOf(5)}).error(), client.Get("k", {.sla = {{AsOf(5)}}}).error(),
-        client.ScanAll(Range::All(), {.level = AsOf(5)}).error(),
-        client.Put("k", "v", {.lease = 1}).error(),
-        client.CompareAndSet("k", Absent{}, "v", {.lease = 1}).error(),
-        client.Execute({.otherwise = {Change::Put("k", "v").Lease(1)}}).error(),
-        client.ExecuteRange(RangeTransaction()).error(), client.EnableHistory().error(),
-        client.GrantLease(seconds(5)).error(), client.ListLeases().error(),
-        client.Transact([](Txn& /*txn*/) {}).error()}) {
-    EXPECT_EQ(error.code, ErrorCode::kUnsupported);
-    EXPECT_EQ(error.error_class, ErrorClass::kFinal);
-    EXPECT_TRUE(error.detail.starts_with("node 3 ")) << error.detail;
-  }
-}
-
-TEST(OldNode, IsPassedOverUnlessItLeadsAndTheCallWrites) {
-  const FakeNode old({.id = 2, .leader = MakeHint(2, "")}, testing::Refuse(wire::INTERNAL));
-  const FakeNode recent(NewNode(), [&](FakeSession& session, const FakeRequest& request) {
-    if (request.type == wire::FrameType::kGet) return session.Reply(request, Past(5));
-    session.Refuse(request, wire::NOT_LEADER, MakeHint(2, old.address()));
-  });
-  for (int i = 0; i < 8; ++i) {  // the first node is chosen at random
-    Client client(At({old.address(), recent.address()}));
-    EXPECT_TRUE(client.Get("k", {.level = AsOf(5)}));
-    EXPECT_TRUE(client.EnableHistory().error().detail.starts_with("node 2 "));
-  }
 }
 
 // Serves the keys "a" to "e", two per scan. Every cursor has expired when it is used, except for
@@ -117,14 +75,14 @@ struct ExpiringScans : ::testing::Test {
       if (key < scan.first()) continue;
       if (!scan.count_only()) page.add_items()->set_key(key);
       page.set_count(page.count() + 1);
+      if (page.count() == scan.limit()) break;
       if (page.count() == 2) page.set_cursor(1);
     }
     session.Reply(request, Past(5), page.SerializeAsString());
   }
 
   std::atomic<int> scans = 0;
-  FakeNode node{NewNode(),
-                [this](auto& session, const auto& request) { Answer(session, request); }};
+  FakeNode node{{}, [this](auto& session, const auto& request) { Answer(session, request); }};
   Client client{At({node.address()})};
 };
 
@@ -178,8 +136,7 @@ struct LostCommit : ::testing::Test {
   std::atomic<int> writes = 0;
   std::atomic<bool> conflict = false;
   int runs = 0;
-  FakeNode node{NewNode(),
-                [this](auto& session, const auto& request) { Answer(session, request); }};
+  FakeNode node{{}, [this](auto& session, const auto& request) { Answer(session, request); }};
   Client client{At({node.address()})};
 };
 
@@ -206,7 +163,7 @@ TEST_F(LostCommit, IsNotResentForAnAbsentKey) {
 }
 
 TEST_F(LostCommit, AKeepAliveIsResent) {
-  EXPECT_EQ(client.KeepLease(7).value().id, 7U);
+  EXPECT_EQ(client.RenewLease(7).value().id, 7U);
   EXPECT_EQ(writes, 2);
 }
 

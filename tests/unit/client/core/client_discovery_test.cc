@@ -125,9 +125,8 @@ bool Knows(Client& client, const std::string& address) {
 
 TEST(ClientDiscovery, AnIdleClientConnectsToAnAnnouncedMember) {
   ListingNode second(2, {});
-  FakeNode first(
-      {.members = {testing::MakeHint(1, "")}, .feature_version = wire::kMemberNoticesVersion},
-      Announce(42, {{2, second.node.address()}}));
+  FakeNode first({.members = {testing::MakeHint(1, "")}},
+                 Announce(42, {{2, second.node.address()}}));
   int observed = 0;
   Options options = At({first.address()});
   options.observer.on_call = [&observed](const CallEvent& /*call*/) { ++observed; };
@@ -148,15 +147,15 @@ TEST(ClientDiscovery, ANoticeOfAnotherClusterIsIgnored) {
   EXPECT_FALSE(Knows(client, other));
 }
 
-TEST(ClientDiscovery, ANodeWithoutNoticesIsPolled) {
+TEST(ClientDiscovery, AConnectedNodeIsPolled) {
   const std::string added = testing::DeadAddress();
-  ListingNode old(1, {{1, ""}, {2, added}});
-  Client client(At({old.node.address()}));
+  ListingNode only(1, {{1, ""}, {2, added}});
+  Client client(At({only.node.address()}));
   ASSERT_TRUE(client.Get("k"));
-  ASSERT_TRUE(old.WaitUntilAsked());
+  ASSERT_TRUE(only.WaitUntilAsked());
   ASSERT_TRUE(client.Get("k"));  // its reply follows the list on the connection
   EXPECT_TRUE(Knows(client, added));
-  EXPECT_EQ(old.node.connections(), 1);
+  EXPECT_EQ(only.node.connections(), 1);
 }
 
 TEST(ClientDiscovery, TheCallersLoopRunsOutOfWorkWhenTheClusterIsGone) {

@@ -33,8 +33,8 @@ void RejectAsLockLost(FakeSession& session, const FakeRequest& request) {
 
 // A client with a guarded session, at a node that leaves the session's writes to `on_write`.
 struct GuardedClient {
-  GuardedClient(std::uint32_t feature_version, const testing::Script& on_write)
-      : node({.feature_version = feature_version},
+  explicit GuardedClient(const testing::Script& on_write)
+      : node({},
              [this, on_write](FakeSession& connection, const FakeRequest& request) {
                const wire::Command command = request.command();
                if (command.has_close_session() && ++closes == 1) closed.set_value();
@@ -54,23 +54,20 @@ struct GuardedClient {
   Session session;
 };
 
-TEST(ClientGuard, OnlyNodesThatKnowTheGuardKeyReceiveIt) {
-  for (const std::uint32_t version : {0U, wire::kGuardKeyVersion}) {
-    GuardedClient holder(version, [version](FakeSession& session, const FakeRequest& request) {
-      EXPECT_EQ(request.command().session().guard_key(), version == 0 ? "" : "lock");
-      EXPECT_EQ(request.command().session().seq(), 1U);
-      Accept(session, request);
-    });
-    EXPECT_TRUE(holder.Put());
-  }
+TEST(ClientGuard, AWriteCarriesTheGuardKey) {
+  GuardedClient holder([](FakeSession& session, const FakeRequest& request) {
+    EXPECT_EQ(request.command().session().guard_key(), "lock");
+    EXPECT_EQ(request.command().session().seq(), 1U);
+    Accept(session, request);
+  });
+  EXPECT_TRUE(holder.Put());
 }
 
 TEST(ClientGuard, ARejectedWriteEndsTheSessionWithAKnownOutcome) {
   int attempts = 0;
-  GuardedClient holder(wire::kGuardKeyVersion,
-                       [&attempts](FakeSession& session, const FakeRequest& request) {
-                         ++attempts == 1 ? session.Close() : RejectAsLockLost(session, request);
-                       });
+  GuardedClient holder([&attempts](FakeSession& session, const FakeRequest& request) {
+    ++attempts == 1 ? session.Close() : RejectAsLockLost(session, request);
+  });
   for (int i = 0; i < 2; ++i) {
     const auto put = holder.Put();
     ASSERT_FALSE(put);
@@ -88,11 +85,10 @@ TEST(ClientGuard, ARejectedWriteEndsTheSessionWithAKnownOutcome) {
 TEST(ClientGuard, ALostSessionIsClosedOnlyAfterItsLastWrite) {
   std::promise<void> arrived;
   std::atomic<bool> answers{false};
-  GuardedClient holder(wire::kGuardKeyVersion,
-                       [&](FakeSession& session, const FakeRequest& request) {
-                         if (answers.exchange(true)) return Accept(session, request);
-                         arrived.set_value();
-                       });
+  GuardedClient holder([&](FakeSession& session, const FakeRequest& request) {
+    if (answers.exchange(true)) return Accept(session, request);
+    arrived.set_value();
+  });
   auto put = holder.client.AsyncPut("k", "v", {.session = holder.session}, boost::asio::use_future);
   arrived.get_future().wait();
   internal::MarkLost(StateOf(holder.session), "deleted");

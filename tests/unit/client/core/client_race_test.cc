@@ -91,12 +91,11 @@ class TwoNodes : public ::testing::Test {
   }
 
   std::atomic<std::uint64_t> noted_ = 0;  // by a script, which may outlive the test's variables
-  FakeNode second_{{.id = 2, .confirmation_us = 1, .scan_version = 2}, Silence};
+  FakeNode second_{{.id = 2, .confirmation_us = 1}, Silence};
   FakeNode first_{{.id = 1,
                    .leader = MakeHint(1, ""),
                    .members = {MakeHint(2, second_.address())},
-                   .confirmation_us = 1,
-                   .scan_version = 2},
+                   .confirmation_us = 1},
                   Silence};
 };
 
@@ -323,14 +322,6 @@ TEST_F(TwoNodes, TheLosersCursorIsClosed) {
   Client client(ClientOptions());
   EXPECT_EQ(client.ScanAll(Range::All(), {.level = kEventual}).value().certificate.node, 2U);
   EXPECT_TRUE(Eventually([&] { return noted_ == 77; }));
-}
-
-TEST(ClientRace, AnOlderNodeKeepsItsScanBecauseItCannotCloseACursor) {
-  const FakeNode second({.id = 2}, Page(2, "a"));
-  const FakeNode first({.id = 1, .members = {MakeHint(2, second.address())}, .scan_version = 1},
-                       Delayed(300ms, Page(1, "a")));
-  Client client(At({first.address()}).Timeout(60s));
-  EXPECT_EQ(client.Scan(Range::All(), {.level = kEventual}).value().certificate.node, 1U);
 }
 
 TEST_F(TwoNodes, WholeScansLeaveANodeThatFallsSilentBetweenTwoPages) {

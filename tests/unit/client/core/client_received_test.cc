@@ -43,18 +43,14 @@ TEST(ReceivedResults, ABurstIsReportedAtOnceInBatches) {
   EXPECT_EQ(results.TakeBatch().size(), 100 - wire::kMaxReceivedResults);
 }
 
-TEST(ClientReceived, OnlyNodesThatKnowReportsArePromisedThem) {
-  for (const bool knows : {false, true}) {
-    const FakeNode node({.feature_version = wire::kReceivedResultsVersion - (knows ? 0 : 1)},
-                        [knows](FakeSession& connection, const FakeRequest& request) {
-                          const wire::Command command = request.command();
-                          EXPECT_EQ(command.session().reports_received(),
-                                    knows && command.has_put());
-                          Answer(connection, request);
-                        });
-    Client client(testing::At({node.address()}));
-    EXPECT_TRUE(client.Put("k", "v", {.session = client.OpenSession().value()}));
-  }
+TEST(ClientReceived, AWriteInASessionPromisesReports) {
+  const FakeNode node({}, [](FakeSession& connection, const FakeRequest& request) {
+    const wire::Command command = request.command();
+    EXPECT_EQ(command.session().reports_received(), command.has_put());
+    Answer(connection, request);
+  });
+  Client client(testing::At({node.address()}));
+  EXPECT_TRUE(client.Put("k", "v", {.session = client.OpenSession().value()}));
 }
 
 // Returns whether the attempt after a rejection still had its session.

@@ -53,8 +53,8 @@ class ClientRelease : public ::testing::Test {
   }
 
   std::atomic<int> refusals = 0;
-  FakeNode new_leader{{.id = 2, .feature_version = 21}, testing::Answer(testing::Success(2, 2))};
-  FakeNode old_leader{{.feature_version = 21},
+  FakeNode new_leader{{.id = 2}, testing::Answer(testing::Success(2, 2))};
+  FakeNode old_leader{{},
                       [this](auto& session, auto& request) { ServeAsOldLeader(session, request); }};
   const Options options = At({old_leader.address()});
   boost::asio::io_context loop;

@@ -144,11 +144,10 @@ TEST(ClientRouting, ARejectionAtTheDeadlineIsExplainedOnce) {
 
 TEST(ClientRouting, AKeepAliveReturnsToALeaderThatAnsweredLate) {
   std::atomic<int> redirects = 0;
-  const FakeNode follower({.id = 2, .feature_version = wire::kHistoryVersion},
-                          [&](FakeSession& session, const FakeRequest& request) {
-                            ++redirects;
-                            session.Refuse(request, wire::NOT_LEADER, MakeHint(1, ""));
-                          });
+  const FakeNode follower({.id = 2}, [&](FakeSession& session, const FakeRequest& request) {
+    ++redirects;
+    session.Refuse(request, wire::NOT_LEADER, MakeHint(1, ""));
+  });
   // The leader answers the first attempt only after the client has left it.
   std::function<void(FakeSession&)> answer_late = [&](FakeSession& session) {
     if (redirects == 0) return session.After(1ms, answer_late);
@@ -159,14 +158,15 @@ TEST(ClientRouting, AKeepAliveReturnsToALeaderThatAnsweredLate) {
   const FakeNode leader({.id = 1,
                          .leader = MakeHint(1, ""),
                          .members = {MakeHint(2, follower.address())},
-                         .feature_version = wire::kHistoryVersion},
+                         .confirmation_us = 1},
                         [&](FakeSession& session, const FakeRequest& request) {
+                          if (request.type == wire::FrameType::kPing) return;
                           if (std::exchange(first, false)) return answer_late(session);
                           session.Refuse(request, wire::LEASE_NOT_FOUND);
                         });
   Client client(At({leader.address()}));
   // After the first third, less time remains than a node stays suspected without a reply.
-  const auto kept = client.KeepLease(7, {.timeout = 1400ms});
+  const auto kept = client.RenewLease(7, {.timeout = 1400ms});
   ASSERT_FALSE(kept);
   EXPECT_EQ(kept.error().code, ErrorCode::kLeaseNotFound) << kept.error().detail;
   EXPECT_GT(redirects, 0);
@@ -209,15 +209,11 @@ struct SilentLeader {
   std::atomic<std::uint64_t> leader = 1;
   std::atomic<int> writes_to_other = 0;
   FakeNode other{
-      {.id = 2,
-       .leader = MakeHint(1, ""),
-       .feature_version = wire::kIdempotencyVersion,
-       .confirmation_us = 100},
+      {.id = 2, .leader = MakeHint(1, ""), .confirmation_us = 100},
       [this](FakeSession& session, const FakeRequest& request) { Answer(session, request); }};
   FakeNode silent{{.id = 1,
                    .leader = MakeHint(1, ""),
                    .members = {MakeHint(2, other.address())},
-                   .feature_version = wire::kIdempotencyVersion,
                    .confirmation_us = 100},
                   testing::Silence};
   Client client{At({silent.address()})};

@@ -20,7 +20,6 @@ using testing::FakeRequest;
 using testing::FakeSession;
 using testing::Success;
 
-// Like an older node, it gives all pages the same cursor.
 std::string PageWith(const std::string& key, bool more = true) {
   wire::ScanPage page;
   wire::ScanPage::Item& item = *page.add_items();
@@ -49,7 +48,7 @@ TEST(ScanToken, CoversOnlyTheCallsBeforeTheScan) {
   }
 }
 
-TEST(ScanCursor, IsRepeatedAtAnOlderNodeOnlyAfterARejection) {
+TEST(ScanCursor, CanBeRepeatedUntilItsPageIsDelivered) {
   int requests = 0;
   const Cancellation give_up = Cancellation::Make();
   const FakeNode node({}, [&](FakeSession& session, const FakeRequest& request) {
@@ -67,12 +66,12 @@ TEST(ScanCursor, IsRepeatedAtAnOlderNodeOnlyAfterARejection) {
   const Cursor third = client.ScanNext(second).value().next;
   EXPECT_TRUE(is_expired(second));
   EXPECT_FALSE(client.ScanNext(third, {.cancellation = give_up}));
-  EXPECT_TRUE(is_expired(third));
+  EXPECT_TRUE(client.ScanNext(third));
 }
 
 TEST(ForEach, ResumesAListingAtItsLevelAndReportsTheEarliestState) {
   std::size_t scans = 0;
-  const FakeNode node({.scan_version = 1}, [&](FakeSession& session, const FakeRequest& request) {
+  const FakeNode node({}, [&](FakeSession& session, const FakeRequest& request) {
     const wire::ScanRequest scan = request.scan();
     if (scan.cursor() != 0) return session.Refuse(request, wire::CURSOR_EXPIRED);
     EXPECT_EQ(scan.prefix_bytes(), 2U);
@@ -96,13 +95,6 @@ TEST(ForEach, ReportsThePositionOfAnEmptyRange) {
   Client client(At({node.address()}));
   const auto each = [](Item& /*item*/) { return true; };
   EXPECT_EQ(client.ForEach(Range::All(), each).value().position.index, 9U);
-}
-
-TEST(ScanSeparator, IsNotSentToAnOlderNode) {
-  const FakeNode node({}, testing::Refuse(wire::INTERNAL));
-  Client client(At({node.address()}));
-  EXPECT_EQ(client.Scan(Range::All(), {.separator = "/"}).error().code, ErrorCode::kUnsupported);
-  EXPECT_EQ(node.requests(), 0);
 }
 
 TEST(ScanRange, HasTheLongestPrefixThatCoversIt) {

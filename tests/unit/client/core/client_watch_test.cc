@@ -170,11 +170,6 @@ TEST_F(TwoNodeWatch, CompletesAnEntryAtAnotherNode) {
   EXPECT_EQ(ChangedKeys(Next().value()), "abc");
 }
 
-TEST_F(TwoNodeWatch, RepeatsNothingIfAnOldNodeSendsTheWholeEntry) {
-  first_.SetScript(SendOnePart);
-  EXPECT_EQ(ChangedKeys(Next().value()), "abc");
-}
-
 TEST_F(TwoNodeWatch, DeliversNoPartOfAnEntryThatTheNextNodeLacks) {
   first_.SetScript(SendOnePart);
   wire::WatchPage nothing = PageOf(9, "");

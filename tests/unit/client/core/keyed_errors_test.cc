@@ -21,8 +21,7 @@ class KeyedErrors : public ::testing::Test {
 
   std::atomic<wire::Code> code_ = wire::DENIED;
   std::atomic<wire::Cause> cause_ = wire::CAUSE_NONE;
-  testing::FakeNode node_{{.id = 1, .feature_version = wire::kIdempotencyVersion},
-                          [this](FakeSession& session, const FakeRequest& request) {
+  testing::FakeNode node_{{.id = 1}, [this](FakeSession& session, const FakeRequest& request) {
                             wire::ReplyHeader header;
                             header.mutable_error()->set_code(code_);
                             header.mutable_error()->set_cause(cause_);

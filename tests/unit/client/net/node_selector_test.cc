@@ -125,17 +125,17 @@ TEST(NodeSelector, StrongReadsUseAFollowerThatConfirmsSooner) {
   EXPECT_EQ(cluster.Strong(), 1U) << "the leader has a lease";
 }
 
-TEST(NodeSelector, StrongReadsStayAtTheLeaderOfOneSiteOrAnOldRelease) {
+TEST(NodeSelector, StrongReadsStayAtTheLeaderOfOneSiteOrWithoutAConfirmationTime) {
   MeasuredCluster site;
   site.Sample(2, 100us, 200us);
   EXPECT_EQ(site.Strong(), 1U);
   site.Sample(1, 20ms, 200us);
   EXPECT_EQ(site.Strong(), 1U) << "one slow handshake proves nothing";
   EXPECT_FALSE(site.selector.CouldImprove(kNow));
-  MeasuredCluster old;
-  old.Settle(1, 65ms);
-  old.Settle(2, 1ms);
-  EXPECT_EQ(old.Strong(), 1U);
+  MeasuredCluster unconfirmed;
+  unconfirmed.Settle(1, 65ms);
+  unconfirmed.Settle(2, 1ms);
+  EXPECT_EQ(unconfirmed.Strong(), 1U);
 }
 
 using Action = SilenceDetector::Action;

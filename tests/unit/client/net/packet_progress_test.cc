@@ -13,29 +13,27 @@ namespace {
 
 using portability::TcpCounters;
 
-bool Advances(const TcpCounters& before, const TcpCounters& after, bool gets_receipts) {
+bool Advances(const TcpCounters& before, const TcpCounters& after) {
   PacketProgress progress;
-  EXPECT_FALSE(progress.Advanced(before, gets_receipts));
-  return progress.Advanced(after, gets_receipts);
+  EXPECT_FALSE(progress.Advanced(before));
+  return progress.Advanced(after);
 }
 
 TEST(PacketProgress, PacketsBehindALostOneCountInBothDirections) {
-  EXPECT_TRUE(Advances({.received_out_of_order = 1}, {.received_out_of_order = 2}, true));
-  EXPECT_TRUE(Advances({.packets_past_loss = 1}, {.packets_past_loss = 2}, true));
-  EXPECT_FALSE(Advances({.packets_past_loss = 2}, {.packets_past_loss = 2}, true));
+  EXPECT_TRUE(Advances({.received_out_of_order = 1}, {.received_out_of_order = 2}));
+  EXPECT_TRUE(Advances({.packets_past_loss = 1}, {.packets_past_loss = 2}));
+  EXPECT_FALSE(Advances({.packets_past_loss = 2}, {.packets_past_loss = 2}));
 }
 
-TEST(PacketProgress, AcknowledgementsCountOnlyForABacklogWithoutReceipts) {
-  EXPECT_TRUE(Advances({.unsent_bytes = 9}, {.acknowledged_bytes = 9}, false));
-  EXPECT_FALSE(Advances({.unsent_bytes = 9}, {.acknowledged_bytes = 9}, true));
-  EXPECT_FALSE(Advances({}, {.acknowledged_bytes = 9}, false));
+TEST(PacketProgress, AcknowledgementsDoNotCount) {
+  EXPECT_FALSE(Advances({.unsent_bytes = 9}, {.acknowledged_bytes = 9}));
 }
 
 TEST(PacketProgress, APacketThatWasReadDoesNotCountAgain) {
   PacketProgress progress;
-  progress.Advanced({}, true);
+  progress.Advanced({});
   progress.Reset();
-  EXPECT_FALSE(progress.Advanced({.received_bytes = 1}, true));
+  EXPECT_FALSE(progress.Advanced({.received_bytes = 1}));
 }
 
 TEST(PacketProgress, TheKernelCountsAnExchange) {

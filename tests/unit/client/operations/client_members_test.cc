@@ -99,18 +99,6 @@ TEST(ClientMembers, AChangeThatCannotBeMadeNowIsNotTriedAgain) {
   EXPECT_EQ(node.requests(), 1);
 }
 
-TEST(ClientMembers, ANodeThatKnowsNoMembersIsNamed) {
-  FakeNode node({.id = 3}, Refuse(wire::UNSUPPORTED));
-  Client client(At({node.address()}));
-  const auto expect_named = [](const Error& error) {
-    EXPECT_EQ(error.code, ErrorCode::kUnsupported);
-    EXPECT_NE(error.detail.find("node 3 runs a release"), std::string::npos) << error.detail;
-  };
-  expect_named(client.ListMembers().error());
-  expect_named(client.ChangeMembers({MemberChange::Remove(1)}).error());
-  expect_named(client.MoveLeader().error());
-}
-
 // Membership changes are idempotent on the node.
 TEST(ClientMembers, AChangeWhoseAnswerIsLostIsAskedAgainOfTheNextLeader) {
   std::atomic<int> asked{0};

@@ -20,15 +20,13 @@ constexpr std::uint64_t kOpenedAt = 7;
 
 class OpeningWrite : public ::testing::Test {
  protected:
-  enum class Answer : std::uint8_t { kExecute, kOpenOnly, kDisconnect, kSilence, kDeny };
+  enum class Answer : std::uint8_t { kExecute, kDisconnect, kSilence, kDeny };
 
   // The node gives the answers to successive opening writes.
-  Options Start(std::uint32_t feature_version, std::vector<Answer> answers,
-                std::uint32_t cluster_feature_version = 0) {
+  Options Start(std::vector<Answer> answers) {
     answers_ = std::move(answers);
     node_.emplace(
-        testing::FakeNode::Settings{.feature_version = feature_version,
-                                    .cluster_feature_version = cluster_feature_version},
+        testing::FakeNode::Settings{},
         [this](FakeSession& session, const FakeRequest& request) { Serve(session, request); });
     return {.endpoints = {node_->address()}};
   }
@@ -49,8 +47,7 @@ class OpeningWrite : public ::testing::Test {
     if (answer == Answer::kSilence) return silent_.set_value();
     if (answer == Answer::kDeny) return session.Refuse(request, wire::DENIED);
     wire::WriteResult result;
-    result.set_succeeded(answer == Answer::kExecute);
-    if (answer == Answer::kOpenOnly) result.set_ttl_us(command.opening().ttl_us());
+    result.mutable_range_transaction()->set_succeeded(true);
     wire::ReplyHeader header = testing::Success(1, kOpenedAt);
     header.set_mod_index(kOpenedAt);
     session.Reply(request, header, result.SerializeAsString());
@@ -64,7 +61,7 @@ class OpeningWrite : public ::testing::Test {
 };
 
 TEST_F(OpeningWrite, TheHoldersWritesContinueTheSequence) {
-  Client client(Start(10, {Answer::kExecute}));
+  Client client(Start({Answer::kExecute}));
   {
     const auto lock = client.AcquireLock("lock");
     ASSERT_TRUE(lock) << lock.error().detail;
@@ -72,48 +69,23 @@ TEST_F(OpeningWrite, TheHoldersWritesContinueTheSequence) {
   }
   const auto writes = Writes();
   ASSERT_EQ(writes.size(), 3U);
+  EXPECT_TRUE(writes[0].has_range_transaction());
   EXPECT_EQ(writes[1].session().seq(), 2U);
   EXPECT_EQ(writes[1].session().guard_key(), "lock");
   EXPECT_EQ(writes[2].close_session().id(), kOpenedAt);
 }
 
-TEST_F(OpeningWrite, AClusterWithoutRangeOpeningsStillGetsOneWrite) {
-  Client client(Start(22, {Answer::kExecute}, 21));
-  EXPECT_TRUE(client.AcquireLock("lock"));
-  const auto writes = Writes();
-  ASSERT_EQ(writes.size(), 2U);
-  EXPECT_TRUE(writes[0].has_transaction());
-}
-
-// The node answers as if an earlier attempt had executed the plain transaction.
-TEST_F(OpeningWrite, ARangeOpeningAcceptsTheResultOfAPlainOne) {
-  Client client(Start(22, {Answer::kExecute}, 22));
-  EXPECT_TRUE(client.AcquireLock("lock"));
-  const auto writes = Writes();
-  ASSERT_EQ(writes.size(), 2U);
-  EXPECT_TRUE(writes[0].has_range_transaction());
-}
-
-TEST_F(OpeningWrite, AnOldNodeGetsTwoWrites) {
-  Client client(Start(9, {}));
-  EXPECT_TRUE(client.AcquireLock("lock"));
-  const auto writes = Writes();
-  ASSERT_EQ(writes.size(), 3U);
-  EXPECT_TRUE(writes[0].has_open_session());
-  EXPECT_EQ(writes[1].session().seq(), 1U);
-}
-
-TEST_F(OpeningWrite, AMixedClusterGetsTwoWrites) {
-  Client client(Start(10, {Answer::kOpenOnly}));
-  EXPECT_TRUE(client.AcquireLock("lock"));
-  const auto writes = Writes();
-  ASSERT_EQ(writes.size(), 3U);
-  EXPECT_TRUE(writes[1].has_transaction());
-  EXPECT_EQ(writes[1].session().seq(), 1U);
+TEST_F(OpeningWrite, AValueAboveTheLimitOfAPutIsNotSent) {
+  Client client(Start({}));
+  const auto lock =
+      client.AcquireLock("lock", {.holder = std::string(wire::kMaxValueBytes + 1, 'x')});
+  ASSERT_FALSE(lock);
+  EXPECT_EQ(lock.error().code, ErrorCode::kTooLarge);
+  EXPECT_EQ(Writes().size(), 2U);
 }
 
 TEST_F(OpeningWrite, AUserWithoutAccessToTheQueueUsesCompareAndSet) {
-  Client client(Start(10, {Answer::kDeny}));
+  Client client(Start({Answer::kDeny}));
   EXPECT_TRUE(client.AcquireLock("lock"));
   const auto writes = Writes();
   ASSERT_EQ(writes.size(), 4U);
@@ -121,7 +93,7 @@ TEST_F(OpeningWrite, AUserWithoutAccessToTheQueueUsesCompareAndSet) {
 }
 
 TEST_F(OpeningWrite, ARetryAndTheReleaseNameTheSameToken) {
-  Client client(Start(10, {Answer::kDisconnect, Answer::kExecute}));
+  Client client(Start({Answer::kDisconnect, Answer::kExecute}));
   EXPECT_TRUE(client.AcquireLock("lock"));
   const auto writes = Writes();
   ASSERT_EQ(writes.size(), 3U);
@@ -130,7 +102,7 @@ TEST_F(OpeningWrite, ARetryAndTheReleaseNameTheSameToken) {
 }
 
 TEST_F(OpeningWrite, AnUnknownOutcomeClosesTheSessionByItsToken) {
-  Client client(Start(10, {Answer::kSilence}));
+  Client client(Start({Answer::kSilence}));
   const Cancellation cancellation = Cancellation::Make();
   auto lock =
       client.AsyncAcquireLock("lock", {.cancellation = cancellation}, boost::asio::use_future);

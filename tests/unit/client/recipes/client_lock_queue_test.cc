@@ -13,7 +13,6 @@
 #include <utility>
 #include <vector>
 
-#include "client/proto/frame.h"
 #include "client/proto/limits.h"
 #include "client/recipes/lock_keys.h"
 #include "client/recipes/lock_queue.h"
@@ -80,13 +79,6 @@ class RealNode : public ::testing::Test {
     }
   }
 
-  bool AwaitRangeOpenings() {
-    return Eventually([this] {
-      const auto members = client_.ListMembers();
-      return members && members->feature_version >= wire::kRangeOpeningVersion;
-    });
-  }
-
   std::vector<Item> QueueKeys() {
     return client_.ScanAll(Range::Prefix(internal::WaiterPrefix(key_))).value().items;
   }
@@ -100,7 +92,6 @@ class RealNode : public ::testing::Test {
 };
 
 TEST_F(RealNode, AFreeLockCostsOneWrite) {
-  ASSERT_TRUE(AwaitRangeOpenings());
   calls_ = 0;
   int acquiring = 0;
   std::promise<void> done;
@@ -130,7 +121,6 @@ TEST_F(RealNode, WaitersAreServedInOrderAndNobodyOvertakesThem) {
 
 // The first waiter stands for a disconnected client, which does not write the `last` key again.
 TEST_F(RealNode, ANewcomerWaitsBehindAQueueWhoseLastWaiterHasExpired) {
-  ASSERT_TRUE(AwaitRangeOpenings());
   const Session silent = client_.OpenSession({.ttl = kPatience}).value();
   const Session expired = client_.OpenSession({.ttl = kPatience}).value();
   for (const Session& session : {silent, expired}) {
@@ -239,7 +229,7 @@ TEST_F(RealNode, QueueKeysThatAnImportMadePermanentBlockNobody) {
   }
 }
 
-TEST_F(RealNode, TheLockOfAnEarlierReleaseExcludesAndIsExcluded) {
+TEST_F(RealNode, ALockWithoutTheQueueExcludesAndIsExcluded) {
   const Session old = client_.OpenSession().value();
   const WriteOptions attached{.session = old, .attach = true};
   ASSERT_TRUE(client_.CompareAndSet(key_, Absent{}, "old", attached));

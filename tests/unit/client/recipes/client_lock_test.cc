@@ -28,8 +28,8 @@ using testing::FakeSession;
 using testing::Stopwatch;
 using testing::Success;
 
-// A minimal store for locks: keys are deleted when the session that wrote them ends. It has
-// neither transactions nor watches, so waiters poll. client_lock_queue_test.cc tests the queue.
+// A minimal store for locks: keys are deleted when the session that wrote them ends. It denies
+// transactions and watches, so waiters poll. client_lock_queue_test.cc tests the queue.
 class Locks {
  public:
   testing::Script Script() {
@@ -43,8 +43,9 @@ class Locks {
         return session.Reply(request, header);
       }
       const wire::Command command = request.command();
-      if (request.type == wire::FrameType::kWatch || command.has_transaction()) {
-        return session.Refuse(request, wire::UNSUPPORTED);
+      if (request.type == wire::FrameType::kWatch || command.has_transaction() ||
+          command.has_opening()) {
+        return session.Refuse(request, wire::DENIED);
       }
       if (command.has_open_session()) ++open_;
       if (command.has_close_session()) Close(command.close_session().id());

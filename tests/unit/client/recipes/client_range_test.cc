@@ -127,22 +127,6 @@ TEST(ClientRange, ScanAllBeginsAnewWhenACursorIsLostAtMostTwice) {
   }
 }
 
-TEST(ClientRange, TheLimitHoldsOnNodesThatIgnoreIt) {
-  Store store(1);
-  const FakeNode node({}, store.Script());
-  Client client(At({node.address()}));
-  const auto five = ScanOptions().Limit(5);
-  std::string keys;
-  const auto collect = [&](Item& item) { return !(keys += item.key).empty(); };
-  ASSERT_TRUE(client.ForEach(Range::All(), collect, five));
-  EXPECT_EQ(keys, "abcde");
-  const auto all = client.ScanAll(Range::All(), five);
-  ASSERT_TRUE(all) << all.error().detail;
-  EXPECT_EQ(Keys(all->items), "abcde");
-  EXPECT_EQ(all->count, 5u);
-  EXPECT_FALSE(all->next);
-}
-
 TEST(ClientRange, DeleteAllTakesAllSteps) {
   Store store(0);
   const FakeNode node({}, store.Script());

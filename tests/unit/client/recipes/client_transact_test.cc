@@ -58,6 +58,20 @@ class OneNode : public ::testing::Test {
   const Range all = Range::Prefix("h/");
 };
 
+TEST_F(OneNode, AReusedIdempotencyKeyIsInvalidWhateverTheTransactionCompares) {
+  for (const Compare& compare : {Compare::Value("by-value", Relation::kNotEqual, "1"),
+                                 Compare::Number("by-number", Relation::kLess, 5)}) {
+    const auto count = [&](const char* counter) {
+      return client.Execute({.when = {compare}, .then = {Change::Increment(counter, 1)}},
+                            {.idempotency_key = compare.key});
+    };
+    ASSERT_TRUE(count("h/first"));
+    const auto reused = count("h/second");
+    ASSERT_FALSE(reused);
+    EXPECT_EQ(reused.error().code, ErrorCode::kInvalid) << reused.error().detail;
+  }
+}
+
 TEST_F(OneNode, ConflictsFollowWhatWasRead) {
   const auto get = [](Txn& txn) { ASSERT_TRUE(txn.Get("h/b")); };
   const auto scan = [&](Txn& txn) { ASSERT_TRUE(txn.Scan(all)); };

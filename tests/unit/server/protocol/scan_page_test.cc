@@ -115,23 +115,21 @@ TEST(DecodeScanPage, ReadsTheGeneratedEncodingAndSkipsUnknownFields) {
   const wire::ScanPage sent = Example();
   // Field 15 as a varint, as bytes, and with 32 and 64 bits.
   const std::string body = sent.SerializeAsString() + "\x78\x01\x7a\x02__\x7d____\x79________";
-  for (const bool keys_only : {false, true}) {
-    ScanPage page;
-    ASSERT_TRUE(internal::DecodeScanPage(body, keys_only, page));
-    EXPECT_EQ(page.count, 7U);
-    EXPECT_EQ(page.next.id, 300U);
-    EXPECT_TRUE(page.marks_attached);
-    ASSERT_EQ(page.items.size(), 7U);
-    auto item = page.items.begin();
-    for (const wire::ScanPage::Item& expected : sent.items()) {
-      EXPECT_EQ(item->key, expected.key());
-      EXPECT_EQ(item->value, keys_only ? "" : expected.value());
-      EXPECT_EQ(item->revision, expected.mod_index());
-      EXPECT_EQ(item->ttl.has_value(), expected.has_ttl_us());
-      EXPECT_EQ(item->ttl.value_or(std::chrono::milliseconds(0)).count(), expected.ttl_us() / 1000);
-      EXPECT_EQ(item->attached, expected.attached());
-      ++item;
-    }
+  ScanPage page;
+  ASSERT_TRUE(internal::DecodeScanPage(body, page));
+  EXPECT_EQ(page.count, 7U);
+  EXPECT_EQ(page.next.id, 300U);
+  EXPECT_TRUE(page.marks_attached);
+  ASSERT_EQ(page.items.size(), 7U);
+  auto item = page.items.begin();
+  for (const wire::ScanPage::Item& expected : sent.items()) {
+    EXPECT_EQ(item->key, expected.key());
+    EXPECT_EQ(item->value, expected.value());
+    EXPECT_EQ(item->revision, expected.mod_index());
+    EXPECT_EQ(item->ttl.has_value(), expected.has_ttl_us());
+    EXPECT_EQ(item->ttl.value_or(std::chrono::milliseconds(0)).count(), expected.ttl_us() / 1000);
+    EXPECT_EQ(item->attached, expected.attached());
+    ++item;
   }
 }
 
@@ -140,8 +138,7 @@ TEST(DecodeScanPage, RejectsTruncatedPagesAsTheGeneratedParserDoes) {
   for (std::size_t size = 0; size < 1000; ++size) {
     const std::string part = body.substr(0, size);
     ScanPage page;
-    ASSERT_EQ(internal::DecodeScanPage(part, false, page), wire::ScanPage().ParseFromString(part))
-        << size;
+    ASSERT_EQ(internal::DecodeScanPage(part, page), wire::ScanPage().ParseFromString(part)) << size;
   }
 }
 
