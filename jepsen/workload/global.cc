@@ -148,20 +148,15 @@ class Global : public Workload {
 }  // namespace
 }  // namespace global
 
-// A new cluster rejects the change until it knows its members' releases.
 awaitable<std::string> AddGlobalPrefix(Worker& worker, std::string prefix) {
-  constexpr int kAttempts = 50;
   if (worker.run().settings.shares_cluster()) co_return std::string();
   GlobalChange change;
   change.add = std::move(prefix);
-  for (int attempt = 1;; ++attempt) {
-    const auto reply = co_await worker.client().AsyncChangeGlobal(change, use_awaitable);
-    if (reply) co_return std::string();
-    if (attempt == kAttempts || reply.error().code == ErrorCode::kDenied) {
-      co_return "cannot add a global prefix: " + ToString(reply.error());
-    }
-    co_await Pause(worker.run(), std::chrono::milliseconds(200));
-  }
+  CallOptions options;
+  options.timeout = std::chrono::seconds(20);
+  const auto reply = co_await worker.client().AsyncChangeGlobal(change, options, use_awaitable);
+  if (reply) co_return std::string();
+  co_return "cannot add a global prefix: " + ToString(reply.error());
 }
 
 std::unique_ptr<Workload> MakeGlobal(const std::string& /*prefix*/) {

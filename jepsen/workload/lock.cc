@@ -1,5 +1,5 @@
 // The library's fair lock, and a resource behind it. Some clients take the lock's key without
-// queueing, as those of earlier releases do, and some delete it while it is held.
+// queueing, and some delete it while it is held.
 //
 // Some holders stop for longer than their session lives, and then go on as if nothing had happened:
 // by then somebody else has the lock. The fenced resource remembers the largest token that it has

@@ -143,7 +143,7 @@ class Transact : public Workload {
  public:
   explicit Transact(const std::string& prefix) : groups_(prefix + kHistoryPrefix + 'g', 4, 200) {}
 
-  // Enabling history cannot be undone for older releases, so it is left to the cluster's owner.
+  // History makes writes more expensive, so enabling it is left to the cluster's owner.
   awaitable<std::string> Prepare(Worker& worker) override {
     ReadOptions options;
     options.timeout = std::chrono::seconds(20);

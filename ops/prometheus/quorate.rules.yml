@@ -92,7 +92,7 @@ groups:
           summary: "A backup of {{ $labels.job }} is overdue"
           description: "Read the log of the backup job, and run the job again. `quorate status` shows the last complete backup."
           runbook: docs/operations/backup-restore.md#when-a-backup-is-overdue
-      # A short-lived certificate alerts only in its warning period. Older releases do not report that period.
+      # A short-lived certificate alerts only in its warning period.
       - alert: QuorateCertificateEnds
         expr: quorate_certificate_ends_seconds - time() < 14 * 86400 unless quorate_certificate_warning_seconds > time()
         labels: {severity: warning}
@@ -236,10 +236,8 @@ groups:
           description: "The round-trip time is at least {{ $value | humanizeDuration }}, over eight times its usual value."
           runbook: docs/operations/troubleshooting.md#network-partitions-and-unresponsive-nodes
       - alert: QuorateOneWayLink
-        # Older builds (feature version 5 or lower) may lack quorate_peer_pings_total. They send one ping per second.
         expr: |
-          (increase(quorate_peer_lost_pings_total[1m]) / increase(quorate_peer_pings_total[1m]) > 0.5
-            or increase(quorate_peer_lost_pings_total[1m]) / 60 > 0.5 unless quorate_peer_pings_total)
+          increase(quorate_peer_lost_pings_total[1m]) / increase(quorate_peer_pings_total[1m]) > 0.5
             and max_over_time(quorate_peer_last_contact_seconds[1m]) < 5
         for: 1m
         labels: {severity: warning}

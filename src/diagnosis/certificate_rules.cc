@@ -10,14 +10,11 @@
 namespace quorate::diagnosis {
 namespace {
 
-// The time left for the certificate at `path`, if it is in its warning period. Older releases do
-// not report which are, so the longest period applies to them.
+// The time left for the certificate at `path`, if it is in its warning period.
 std::optional<std::chrono::seconds> TimeLeftIfExpiring(const Json& sample, const char* path) {
-  const auto days = NumberAt(sample.contains("expiring") ? sample.at("expiring") : sample, path);
+  const auto days = NumberAt(sample.value("expiring", Json::object()), path);
   if (!days) return std::nullopt;
-  const auto left = *days * std::chrono::days(1);
-  if (left >= kMaxExpiryWarningPeriod) return std::nullopt;
-  return std::chrono::floor<std::chrono::seconds>(left);
+  return std::chrono::floor<std::chrono::seconds>(*days * std::chrono::days(1));
 }
 
 }  // namespace

@@ -13,8 +13,6 @@ namespace quorate::diagnosis {
 namespace {
 
 constexpr std::size_t kMaxNamedCertificates = 20;
-// Older releases report no lifetime. This one has the longest warning period.
-constexpr std::chrono::seconds kAssumedLifetime = std::chrono::days(365);
 // A certificate with a shorter lifetime is assumed to be renewed automatically.
 constexpr std::chrono::days kShortLifetime{10};
 
@@ -34,18 +32,17 @@ struct CertificateUse {
 };
 
 CertificateUse ParseCertificateUse(const Json& json) {
-  return {
-      .etcd_authority = json.at("etcd_authority").get<bool>(),
-      .name = json.at("name").get<std::string>(),
-      .serial = json.at("serial").get<std::string>(),
-      .expires = json.at("expires").get<std::int64_t>(),
-      .left = std::chrono::seconds(json.at("seconds_left").get<std::int64_t>()),
-      .lifetime = std::chrono::seconds(json.value("lifetime_seconds", kAssumedLifetime.count())),
-      .first_ago = Milliseconds(json.at("first_ms_ago").get<double>()),
-      .last_ago = Milliseconds(json.at("last_ms_ago").get<double>()),
-      .host = json.at("from").get<std::string>(),
-      .port = json.at("port").get<std::string>(),
-      .connections = json.at("connections").get<std::uint64_t>()};
+  return {.etcd_authority = json.at("etcd_authority").get<bool>(),
+          .name = json.at("name").get<std::string>(),
+          .serial = json.at("serial").get<std::string>(),
+          .expires = json.at("expires").get<std::int64_t>(),
+          .left = std::chrono::seconds(json.at("seconds_left").get<std::int64_t>()),
+          .lifetime = std::chrono::seconds(json.at("lifetime_seconds").get<std::int64_t>()),
+          .first_ago = Milliseconds(json.at("first_ms_ago").get<double>()),
+          .last_ago = Milliseconds(json.at("last_ms_ago").get<double>()),
+          .host = json.at("from").get<std::string>(),
+          .port = json.at("port").get<std::string>(),
+          .connections = json.at("connections").get<std::uint64_t>()};
 }
 
 // By expiry, name and serial number.

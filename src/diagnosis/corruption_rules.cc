@@ -40,7 +40,6 @@ RepairSources RepairSourcesOf(const NodeStatus& status, const Histories& nodes) 
   return sources;
 }
 
-// It also suits the releases that do not report the state of a repair.
 std::string RepairSourceAdvice(const NodeStatus& status, const Histories& nodes) {
   const RepairSources sources = RepairSourcesOf(status, nodes);
   std::string rule =
@@ -79,7 +78,7 @@ std::string DescribeRepairFetch(const NodeStatus& status) {
 }
 
 struct RepairReport {
-  std::string progress;  // empty if the node's release does not report it
+  std::string progress;  // empty before the first step
   std::string advice;
 };
 

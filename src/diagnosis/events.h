@@ -36,7 +36,7 @@ struct Stop {
 };
 
 // The stops after which the node started again, oldest first. They come from the node's own record,
-// or from its peers if the node is down or its release keeps no record.
+// or from its peers if the node is down.
 std::vector<Stop> RestartsOf(const Histories& nodes, const NodeHistory& node);
 // The stop of a node that refuses connections, if a peer saw the node before.
 std::optional<Stop> CurrentStopOf(const Histories& nodes, const NodeHistory& node);

@@ -155,7 +155,7 @@ void AddRejectingStates(const Histories& nodes, Incidents& incidents) {
   }
 }
 
-// A quick repair leaves only the sample with "repaired", which older releases do not record.
+// A quick repair leaves only the sample with "repaired".
 void AddCorruptions(const NodeHistory& node, Incidents& incidents) {
   constexpr double kFlagMs = 1000;
   const auto is_corrupt = [](const Sample& sample) {

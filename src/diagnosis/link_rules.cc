@@ -16,12 +16,6 @@ constexpr std::size_t kPingTimeoutSeconds = 7;  // a ping is counted as lost wit
 constexpr std::size_t kLossWindow = 30;         // seconds
 constexpr std::size_t kBurstGapSeconds = 2;
 constexpr int kMinPartialLossSeconds = 3;
-// TCP retransmits a lost packet after 200 ms or more, which adds this much to a round trip.
-constexpr double kRetransmitDelayUs = 150'000;
-constexpr double kMinRetransmits = 3;
-// If the median exceeds the fastest round trip by more, delays are attributed to a busy node.
-constexpr double kSteadyRoundTripUs = 2000;
-constexpr std::size_t kSlowestWindowSeconds = 10;  // the period that each "slowest_us" covers
 constexpr double kClockSkewUs = 500'000;
 
 // The increase of a link counter during the second that lies `back` seconds in the past.
@@ -70,46 +64,11 @@ PingLosses CountPingLosses(const NodeHistory& node, std::uint64_t peer, std::siz
     if (lost > 0 && lost <= pings / 2) ++losses.partial;
     quiet = lost > 0 ? 0 : quiet + 1;
   }
-  if (losses.pings == 0) losses.pings = kLossWindow;  // early releases do not count them
   return losses;
 }
 
 bool IsLossy(const PingLosses& losses) {
   return losses.bursts >= 2 || losses.partial >= kMinPartialLossSeconds;
-}
-
-// The packets that TCP retransmitted within the loss window. Early releases do not count them.
-double CountRetransmits(const NodeHistory& node, std::uint64_t peer) {
-  const std::vector<const Json*> seconds = node.Last(kLossWindow + 1);
-  double packets = 0;
-  for (std::size_t back = 0; back < kLossWindow; ++back) {
-    packets += CounterIncrease(seconds, back, peer, "/resent_packets");
-  }
-  return packets;
-}
-
-// Whether most pings are fast, but some are repeatedly delayed by retransmissions. This is the
-// only evidence from older releases, which do not count the packets that they send.
-bool HasRetransmitDelays(const NodeHistory& node, std::uint64_t peer) {
-  if (node.LinkTo(peer)->contains("sent_packets")) return false;
-  // Without retransmissions, the delays come from a busy node.
-  if (node.LinkTo(peer)->contains("resent_packets") &&
-      CountRetransmits(node, peer) < kMinRetransmits) {
-    return false;
-  }
-  int windows = 0;
-  const std::vector<const Json*> seconds = node.Last(kLossWindow);
-  for (std::size_t back = 1; back <= seconds.size(); back += kSlowestWindowSeconds) {
-    const Json* link = FindPeer(*seconds[seconds.size() - back], peer);
-    if (link == nullptr) continue;
-    const double slowest = NumberAt(*link, "/slowest_us").value_or(0);
-    const double typical = NumberAt(*link, "/round_trip_us").value_or(slowest);
-    const double quickest = NumberAt(*link, "/quickest_us").value_or(0);
-    if (slowest - quickest >= kRetransmitDelayUs && typical - quickest <= kSteadyRoundTripUs) {
-      ++windows;
-    }
-  }
-  return windows >= 2;
 }
 
 // Whether a finding explains the lost pings of the link.
@@ -139,25 +98,6 @@ std::string DescribeLostPings(const NodeHistory& a, const NodeHistory& b) {
   return std::to_string(std::lround(there.lost + back.lost)) + " of " +
          std::to_string(std::lround(there.pings + back.pings)) +
          " pings were lost in the last 30 seconds";
-}
-
-// Empty unless retransmissions delay the pings of an end that runs an older release.
-std::string DescribeDelayedPings(const Histories& nodes, const Findings& findings,
-                                 const NodeHistory& a, const NodeHistory& b) {
-  const auto delayed = [](const NodeHistory& one, const NodeHistory& other) {
-    return HasRetransmitDelays(one, other.id()) || HasRetransmitDelays(other, one.id());
-  };
-  const auto disturbed = [&](const NodeHistory& node) {
-    return UndisturbedSeconds(node) + kPingTimeoutSeconds < kLossWindow ||
-           HasFindingFor(findings, node.id(), {Kind::kStoodStill});
-  };
-  if (!delayed(a, b) || disturbed(a) || disturbed(b)) return "";
-  bool any_clean_link = false;  // delays on every link mean that the nodes are busy
-  ForEachPair(nodes, [&](const NodeHistory& one, const NodeHistory& other) {
-    any_clean_link = any_clean_link || !delayed(one, other);
-  });
-  return any_clean_link ? "latency is normally steady, but TCP retransmissions delay some messages"
-                        : "";
 }
 
 // The offset of the node's clock in microseconds, by the peer that measured it.
@@ -216,8 +156,7 @@ void FindLossyLinks(const Histories& nodes, Findings& findings) {
     const auto loss = losses.find({a.id(), b.id()});
     if (loss != losses.end()) return DescribePacketLoss(loss->second, backlog);
     if (backlog) return "";  // pings wait on a full link
-    const std::string lost = DescribeLostPings(a, b);
-    return lost.empty() ? DescribeDelayedPings(nodes, findings, a, b) : lost;
+    return DescribeLostPings(a, b);
   };
   std::string names;
   std::string description;

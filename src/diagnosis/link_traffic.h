@@ -21,7 +21,7 @@ struct LinkSecond {
   bool backlogged = false;   // data moved, but had to wait for the link
 };
 
-// The last `seconds` of what `node` sent to `peer`, newest first. Empty for older releases.
+// The last `seconds` of what `node` sent to `peer`, newest first.
 std::vector<LinkSecond> TrafficTo(const NodeHistory& node, std::uint64_t peer, std::size_t seconds);
 
 // A direction in which data keeps waiting for the link. The figures are medians.

@@ -192,7 +192,7 @@ std::string DescribeImpact(const Histories& nodes, const char* field, const std:
          " before this load started";
 }
 
-// The host from which a process ("2yaj9 app") connected. Empty for early releases.
+// The host from which a process ("2yaj9 app") connected. Empty if it is not known.
 std::string Host(const Histories& nodes, const std::string& process) {
   for (const NodeHistory& node : nodes) {
     for (const Json* second : node.Last(kLoadWindowSeconds)) {
@@ -250,7 +250,7 @@ void FindHotClients(const Histories& nodes, Findings& findings) {
   const Share program = Heaviest(nodes, "client");
   const Share key = Heaviest(nodes, "key");
   if (program.count < kMinHotRate) return;
-  // All processes of a program may share one client name. Early releases do not distinguish them.
+  // All processes of a program may share one client name.
   const bool one_process = process.count > kMajorityShare * process.all;
   const Share& client = one_process ? process : program;
   const std::string impact =
@@ -258,7 +258,7 @@ void FindHotClients(const Histories& nodes, Findings& findings) {
   const bool hot_key = key.count > kMajorityShare * program.all && !key.name.empty() &&
                        !IsBaselineLoad(nodes, "key", key);
   const std::string key_name = "\"" + Escape(key.name) + "\"";
-  if (hot_key && !one_process && process.all > 0) {
+  if (hot_key && !one_process) {
     findings.push_back({Kind::kHotKey,
                         key_name + ": " + DescribeRate(key) + ", from several clients, mostly \"" +
                             Escape(program.name) + "\"",

@@ -41,7 +41,7 @@ class NodeHistory {
   bool is_leader() const { return is_leader_; }
   // The entry for `peer` in status(), or null.
   const PeerStatus* PeerStatusOf(std::uint64_t peer) const;
-  // The array of the node's recent restarts. Null if it is down or its release records none.
+  // The array of the node's recent restarts. Null if it is down.
   const Json* restarts() const;
   // The array of the certificates of its recent clients, or null.
   const Json* client_certificates() const;
@@ -49,7 +49,7 @@ class NodeHistory {
   const std::vector<Sample>& samples() const { return samples_; }
   // The history as it was `ms` ago. It has no samples if the node was not running then.
   NodeHistory Rewound(double ms) const;
-  // False for early releases, which keep no history.
+  // False if the node is down, has only just started, or did not return its history.
   bool has_history() const { return !samples_.empty(); }
 
   // Whether the history is shorter than `seconds`, and so shows only startup and catch-up.

@@ -88,8 +88,7 @@ void FindDisplacedLeader(const Histories& nodes, Findings& findings) {
            (explained ? Escape(peer->not_leader_reason)
                       : "the leader has not learned this priority yet"),
        explained ? "fix the problem, if there is one. Leadership then returns automatically"
-                 : "check that the leader runs release 0.4.0 or later, and that " + name +
-                       " can reach it",
+                 : "check that " + name + " can reach the leader",
        {preferred}});
 }
 

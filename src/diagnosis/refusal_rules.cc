@@ -168,10 +168,8 @@ Finding DescribeHandshake(const FailedHandshake& failure, std::uint64_t suspect)
   if (failure.too_old) {
     return {.kind = Kind::kReleaseTooOld,
             .description = "node " + id + " at " + Escape(failure.to->address) +
-                           " runs a release that does not support the cluster's feature version, "
-                           "and its data may be wrong",
-            .advice = "stop node " + id +
-                      " and install the newer release there again. It then rebuilds its database",
+                           " runs a release that does not support the cluster's feature version",
+            .advice = "upgrade node " + id + ". See docs/operations/upgrades.md",
             .nodes = {suspect}};
   }
   if (failure.wrong_directory && failure.to->met) {
@@ -386,8 +384,7 @@ void FindBrokenForwarding(const Histories& nodes, Findings& findings) {
     findings.push_back(
         {Kind::kNoForwarding,
          "node " + std::to_string(node.id()) + " is not ready: " + Escape(status->not_ready_reason),
-         "check the network to that address, and the leader's --max-connections. A "
-         "leader of an older release is reached at its client address",
+         "check the network to that address, and the leader's --max-connections",
          {node.id()}});
   }
 }

@@ -13,7 +13,6 @@ constexpr double kLoopWindowMs = 120'000;
 constexpr std::size_t kLoopStops = 3;
 constexpr double kSimultaneousStopsMs = 1500;
 constexpr double kInContactMs = 1000;
-constexpr double kStartupMs = 3000;  // the history begins at most this long after the start
 constexpr const char* kCrashAdvice =
     "read the log just before each start. If it shows no error, the process was killed: check for "
     "the OOM killer (dmesg), memory limits and failing liveness probes";
@@ -55,21 +54,6 @@ std::vector<Stop> CountedRestarts(const NodeHistory& peer, std::uint64_t node) {
     heard_ago = sample.ago + NumberAt(*link, "/heard_ms").value_or(0);
   }
   return stops;
-}
-
-// For earlier releases: the node has restarted if a peer heard it before its current process began.
-std::vector<Stop> InferredRestart(const Histories& nodes, const NodeHistory& node) {
-  if (node.status() == nullptr) return {};
-  const double uptime = Milliseconds(node.status()->uptime).count();
-  if (uptime <= 0 || uptime > kHistoryMs) return {};
-  for (const NodeHistory& peer : nodes) {
-    for (const Sample& sample : peer.samples()) {
-      if (sample.ago < uptime + kStartupMs) break;
-      const Json* link = FindPeer(*sample.json, node.id());
-      if (link != nullptr && NumberAt(*link, "/heard_ms")) return {{{uptime, uptime}}};
-    }
-  }
-  return {};
 }
 
 // How long ago each stop with this cause began, latest first. Includes a stop that continues.
@@ -191,10 +175,6 @@ std::vector<Stop> RestartsOf(const Histories& nodes, const NodeHistory& node) {
   for (const NodeHistory& peer : nodes) {
     std::vector<Stop> counted = CountedRestarts(peer, node.id());
     if (counted.size() > most.size()) most = std::move(counted);
-  }
-  // Peers cannot count the restarts of an earlier release.
-  for (const Stop& stop : InferredRestart(nodes, node)) {
-    if (most.empty() || !most.back().down.IsNear(stop.down, kStartupMs)) most.push_back(stop);
   }
   return most;
 }

@@ -26,16 +26,14 @@ struct MeasuredLink {
 };
 
 // The fastest ping of ten seconds measures the network, because slower ones may have met a busy
-// node. Early releases report only the median.
-const char* RoundTripField(const Json& link) {
-  return link.contains("quickest_us") ? "/quickest_us" : "/round_trip_us";
-}
+// node.
+constexpr const char* kRoundTripField = "/quickest_us";
 
 // The smaller of the round-trip times that the two ends measured, in microseconds.
 std::optional<double> RoundTrip(const NodeHistory& a, const NodeHistory& b) {
   std::vector<double> seen;
   for (const Json* link : {a.LinkTo(b.id()), b.LinkTo(a.id())}) {
-    if (const auto time = NumberAt(*link, RoundTripField(*link))) seen.push_back(*time);
+    if (const auto time = NumberAt(*link, kRoundTripField)) seen.push_back(*time);
   }
   return Quantile(std::move(seen), 0);
 }
@@ -44,7 +42,7 @@ std::optional<double> RoundTrip(const NodeHistory& a, const NodeHistory& b) {
 std::optional<double> RoundTripBaseline(const NodeHistory& a, const NodeHistory& b) {
   std::vector<double> seen;
   for (const auto& [from, to] : {std::pair(&a, b.id()), std::pair(&b, a.id())}) {
-    if (const auto time = from->LinkBaseline(to, RoundTripField(*from->LinkTo(to)))) {
+    if (const auto time = from->LinkBaseline(to, kRoundTripField)) {
       seen.push_back(*time);
     }
   }

@@ -1,6 +1,6 @@
 // Alternative spellings of flags and environment variables. Every program that declares the main
 // name through Syntax also accepts the alias, and a configuration file accepts both as keys.
-// --print-config and the server's /settings use the main name, which older releases know too.
+// --print-config and the server's /settings use the main name.
 #pragma once
 
 #include <string_view>

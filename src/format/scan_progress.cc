@@ -15,10 +15,7 @@ ScanOptions ScanProgress::options() const {
   return options;
 }
 
-void ScanProgress::Advance(ScanPage& page) {
-  if (options_.limit != 0 && page.items.size() > options_.limit - count_) {
-    page.items.resize(options_.limit - count_);
-  }
+void ScanProgress::Advance(const ScanPage& page) {
   count_ += options_.count_only ? page.count : page.items.size();
   if (page.items.empty()) return;
   range_.first = internal::BoundAfter(page.items.back());

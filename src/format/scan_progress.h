@@ -18,10 +18,8 @@ class ScanProgress {
   ScanOptions options() const;
   // The number of keys so far.
   std::uint64_t count() const { return count_; }
-  bool reached_limit() const { return options_.limit != 0 && count_ >= options_.limit; }
 
-  // Counts a page, and removes its items beyond the limit, which older nodes ignore.
-  void Advance(ScanPage& page);
+  void Advance(const ScanPage& page);
   // Call this when ScanNext() fails. Returns true if a new Scan() can continue in the same state.
   bool Resume();
 

@@ -201,8 +201,6 @@ tests:
       - {series: 'quorate_peer_round_trip_seconds{job="q", instance="a", peer="2"}', values: '0.001x60 0.06x40'}
       - {series: 'quorate_peer_lost_pings_total{job="q", instance="a", peer="3"}', values: '0x60 0+60x40'}
       - {series: 'quorate_peer_pings_total{job="q", instance="a", peer="3"}', values: 0+60x100}
-      - {series: 'quorate_peer_lost_pings_total{job="q", instance="a", peer="5"}', values: '0x60 0+15x40'}  # an older build without a ping counter
-      - {series: 'quorate_peer_last_contact_seconds{job="q", instance="a", peer="5"}', values: 0.05x100}
       - {series: 'quorate_peer_last_contact_seconds{job="q", instance="a", peer="3"}', values: 0.05x100}
       - {series: 'quorate_peer_last_contact_seconds{job="q", instance="a", peer="4"}', values: '0.05x60 0+15x40'}
       - {series: 'quorate_peer_clock_offset_seconds{job="q", instance="a", peer="2"}', values: -3x100}
@@ -215,7 +213,6 @@ tests:
         exp_samples:
           - {labels: '{alertname="QuorateSlowLink", peer="2"}', value: 1}
           - {labels: '{alertname="QuorateOneWayLink", peer="3"}', value: 1}
-          - {labels: '{alertname="QuorateOneWayLink", peer="5"}', value: 1}
           - {labels: '{alertname="QuorateCutLink", peer="4"}', value: 1}
           - {labels: '{alertname="QuorateClockOffset", peer="2"}', value: 1}
 

@@ -159,12 +159,6 @@ SearchLimits ChooseLimits(const TestArguments& arguments) {
   if (arguments.seeds.empty() || NamesFamily(arguments, FaultKind::kPause)) {
     limits.max_pause = std::max(limits.max_pause, budget / kPausesPerBudget);
   }
-  // A replay from an earlier release has no sites, and may pause a lease of any length.
-  if (!arguments.replay.empty() &&
-      std::ranges::none_of(*ParseFaults(arguments.replay),
-                           [](const Fault& fault) { return fault.site.has_value(); })) {
-    limits.max_pause = std::max(limits.max_pause, budget);
-  }
   return limits;
 }
 

@@ -41,16 +41,6 @@ Result<NodeReport> ChooseSessionNode(Client& client, const Settings& settings) {
   return best;
 }
 
-// An older release rejects the name of the document, or the request itself.
-Error ExplainListingError(Error error, std::uint64_t node) {
-  if (error.code != ErrorCode::kInvalid && error.code != ErrorCode::kUnsupported) return error;
-  error.code = ErrorCode::kUnsupported;
-  error.detail = "node " + std::to_string(node) +
-                 " cannot list sessions, because its release is older than 0.10.0. Upgrade it, or "
-                 "choose an upgraded node with --node";
-  return error;
-}
-
 ExitCode ForEachSessionRow(const Settings& settings, std::string document,
                            const std::function<void(const Json&)>& visit) {
   Client client(settings.client_options());
@@ -58,7 +48,7 @@ ExitCode ForEachSessionRow(const Settings& settings, std::string document,
   if (!node) return Report(settings, Json(), node.error());
   while (!document.empty()) {
     const Result<std::string> text = client.ReadDiagnostics(node->address, document);
-    if (!text) return Report(settings, Json(), ExplainListingError(text.error(), node->id));
+    if (!text) return Report(settings, Json(), text.error());
     const Json page = Json::parse(*text);
     for (const Json& row : page.at("sessions")) visit(row);
     document = page.value("next", "");

@@ -277,7 +277,7 @@ class Backup {
     return {};
   }
 
-  // A failure is only a warning: the cluster may lack a quorum, or run an older release.
+  // A failure is only a warning, because the cluster may lack a quorum.
   bool RecordInCluster() {
     const auto recorded = client_.RecordBackup(
         taken_, {.timeout = std::max<std::chrono::milliseconds>(kRecordBackupTimeout,

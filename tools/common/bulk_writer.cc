@@ -22,8 +22,7 @@ bool IsOfThisRecordAlone(const Error& error) {
 
 // Whether one record may have caused the rejection of its batch.
 bool MayBeOfOneRecord(const Error& error) {
-  return IsOfThisRecordAlone(error) || error.code == ErrorCode::kDenied ||
-         error.code == ErrorCode::kUnsupported;
+  return IsOfThisRecordAlone(error) || error.code == ErrorCode::kDenied;
 }
 
 }  // namespace
@@ -187,10 +186,7 @@ void BulkWriter::Failed(Batch sent, const Error& error) {
   if (!stopped_ && sent.lines.size() > 1 && MayBeOfOneRecord(error)) {
     return SendSeparately(std::move(sent));
   }
-  // Members before 0.5.0 cannot store a value that needs a range transaction.
-  const bool too_large_for_members =
-      error.code == ErrorCode::kUnsupported && sent.bytes > input_limits::kMaxPutBytes;
-  if (IsOfThisRecordAlone(error) || too_large_for_members) return GiveUp(sent);
+  if (IsOfThisRecordAlone(error)) return GiveUp(sent);
   stopped_ = stopped_ || InVain(sent);
   if (stopped_) return GiveUp(sent);
   sent.due = Clock::now() + pause_;

@@ -1,4 +1,4 @@
-// Fetches a diagnostic JSON document (see Client::Observe()) from every node.
+// Fetches a diagnostic JSON document (see Client::ReadDiagnostics()) from every node.
 #pragma once
 
 #include <cstdint>

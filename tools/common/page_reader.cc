@@ -15,7 +15,7 @@ Result<ScanPage> PageReader::Next() {
   if (!page) return page;
   progress_.Advance(*page);
   request_id_ = settings_.request_ids->Latest({}, 0);
-  if (page->next && !progress_.reached_limit()) {
+  if (page->next) {
     next_ = client_.AsyncScanNext(page->next, progress_.options(), boost::asio::use_future);
   }
   return page;

@@ -32,7 +32,6 @@ struct ExportSummary {
   std::uint64_t ttls_dropped = 0;
   std::uint64_t attached = 0;  // written as permanent keys, unless --omit-attached is given
   std::uint64_t leased = 0;    // likewise
-  bool attached_unknown = false;
   std::uint64_t skipped = 0;
   struct Skipped {
     std::uint64_t count = 0;
@@ -83,11 +82,6 @@ std::vector<std::string> DescribeExportLosses(const ExportSummary& summary, bool
   if (summary.leased > 0) {
     losses.push_back(KeysWere(summary.leased) + "attached to a lease, and " + fate);
   }
-  if (summary.attached_unknown) {
-    losses.emplace_back(
-        "this node is older than 0.3.0 and does not mark keys that are attached to a session, so "
-        "any locks were exported as permanent keys");
-  }
   for (const auto& [reason, skipped] : summary.skipped_by_reason) {
     losses.push_back(KeysWere(skipped.count) + "skipped: " + reason + " (" +
                      Escape(skipped.first_key) + (skipped.count > 1 ? ", ...)" : ")"));
@@ -107,7 +101,7 @@ void PrintExportSummary(const Settings& settings, const ExportArguments& argumen
   json["written"] = summary.written;
   json["skipped"] = summary.skipped;
   json["ttls_dropped"] = summary.ttls_dropped;
-  json["attached"] = summary.attached_unknown ? Json() : Json(summary.attached);
+  json["attached"] = summary.attached;
   json["leased"] = summary.leased;
   json["not_carried_over"] = losses;
   std::cerr << JsonText(json) << '\n';
@@ -123,7 +117,6 @@ Result<ScanPage> ExportPages(Reader& reader, const ExportArguments& arguments,
   if (!page) return page;
   const ExportFormat& format = FindExportFormat(arguments.format);
   const auto writer = format.make(std::cout);
-  summary.attached_unknown = !page->marks_attached && !page->items.empty();
   while (page) {
     for (const Item& item : page->items) {
       ExportItem(item, arguments.omit_attached, format.keeps_ttl, *writer, summary);

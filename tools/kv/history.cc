@@ -11,7 +11,6 @@
 
 #include "src/format/arguments.h"
 #include "src/format/input_limits.h"
-#include "tools/common/nodes.h"
 #include "tools/common/read_arguments.h"
 #include "tools/kv/writes.h"
 
@@ -61,26 +60,6 @@ std::string DescribeSizeLimit(std::uint64_t bytes) {
   return bytes == 0 ? std::string(kUnlimited) : FormatSize(bytes);
 }
 
-// An old leader cannot name the other old members, so each member is asked for its version.
-std::string DescribeOldMembers(const Settings& settings, Client& client) {
-  std::string members;
-  for (const NodeReport& report : AskEverybody(client, settings.endpoints)) {
-    if (!report.status) continue;
-    const std::string& version = report.status->version;
-    const bool old =
-        version.size() > 3 && version.starts_with("0.") && version[2] < '5' && version[3] == '.';
-    if (!old) continue;
-    members += (members.empty() ? "" : ", ") + ("node " + std::to_string(report.id)) + " (" +
-               Escape(version) + " at " + Escape(report.address) + ")";
-  }
-  return members.empty() ? "" : ". Members older than 0.5.0: " + members;
-}
-
-ExitCode ReportEnableError(const Settings& settings, Client& client, Error error) {
-  if (error.code == ErrorCode::kUnsupported) error.detail += DescribeOldMembers(settings, client);
-  return Report(settings, Json(), error);
-}
-
 // Prints the notice, and asks for confirmation on a terminal.
 bool ConfirmHistoryChange(const std::string& notice, bool yes) {
   std::cerr << notice;
@@ -101,11 +80,7 @@ std::string DescribeHistoryCosts(const HistoryOptions& history) {
          "  Disk: each node stores the write rate times the retention (retention " +
          DescribeRetention(history.retention.value_or(input_limits::kDefaultRetention)) +
          ", size limit " +
-         DescribeSizeLimit(history.max_bytes.value_or(input_limits::kDefaultHistoryBytes)) +
-         ").\n"
-         "  Older releases (before 0.5.0) can no longer open this cluster's data or its new "
-         "backups,\n"
-         "  even after `quorate history off`.\n";
+         DescribeSizeLimit(history.max_bytes.value_or(input_limits::kDefaultHistoryBytes)) + ").\n";
 }
 
 // `json` has the fields that precede the floor, and `text` the words that do.
@@ -138,13 +113,13 @@ HistoryOptions MakeHistoryOptions(const HistoryArguments& arguments, const Histo
 ExitCode SwitchHistoryOn(const Settings& settings, const HistoryArguments& arguments) {
   Client client(settings.client_options());
   const Result<HistoryPage> now = client.ReadHistory({.node = settings.node});
-  if (!now) return ReportEnableError(settings, client, now.error());
+  if (!now) return Report(settings, Json(), now.error());
   const HistoryOptions history = MakeHistoryOptions(arguments, now->status);
   if (!now->status.enabled && !ConfirmHistoryChange(DescribeHistoryCosts(history), arguments.yes)) {
     return kExitOther;
   }
   const Result<HistoryReply> reply = client.EnableHistory(history, {.node = settings.node});
-  if (!reply) return ReportEnableError(settings, client, reply.error());
+  if (!reply) return Report(settings, Json(), reply.error());
   Json json;
   json["enabled"] = true;
   const std::string& prefix = now->status.enabled ? now->status.prefix : history.prefix;
@@ -277,8 +252,8 @@ void DeclareHistoryOn(Syntax on, HistoryArguments& arguments) {
   on.Flag("-y,--yes", arguments.yes, "Do not ask for confirmation on a terminal").NotInConfig();
   on.Footer(
       "A put under the prefix costs about 3 times the CPU, and each node's disk holds the write\n"
-      "rate times the retention. Releases without history cannot open the data or its backups\n"
-      "afterwards. The command says so first, and asks for confirmation on a terminal.\n"
+      "rate times the retention. The command says so first, and asks for confirmation on a\n"
+      "terminal.\n"
       "If history is on, it changes only the given limits. Another prefix needs `history off`.\n"
       "It requires administrator permission.\n"
       "Examples:\n"
@@ -289,7 +264,7 @@ void DeclareHistoryOn(Syntax on, HistoryArguments& arguments) {
 void DeclareHistoryOff(Syntax off, HistoryArguments& arguments) {
   off.Flag("-y,--yes", arguments.yes, "Do not ask for confirmation on a terminal").NotInConfig();
   off.Footer(
-      "Current values stay. Releases without history still cannot open the data.\n"
+      "Current values stay.\n"
       "It requires administrator permission.\n"
       "Examples:\n"
       "  quorate history off --yes");

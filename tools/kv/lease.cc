@@ -188,7 +188,6 @@ void DeclareLeaseGrant(Syntax grant, LeaseArguments& arguments) {
   AddIdempotencyKeyOption(grant, arguments.idempotency_key);
   grant.Footer(
       "Attach keys with `quorate put KEY VALUE --lease ID`. They are deleted when the lease ends.\n"
-      "Releases without leases cannot open the data of a cluster that has used them.\n"
       "Exit codes: 0 granted, 4 the id is taken, 8 outcome unknown.\n"
       "Examples:\n"
       "  lease=$(quorate lease grant 30s)\n"

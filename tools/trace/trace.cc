@@ -186,7 +186,7 @@ void PrintList(const std::vector<Json>& records) {
   }
 }
 
-// Reports the nodes that returned no document, such as those that run an older release.
+// Reports the nodes that returned no document.
 void PrintNodeErrors(const std::vector<NodeDocument>& documents) {
   for (const NodeDocument& node : documents) {
     if (node.error.empty()) continue;

@@ -87,10 +87,7 @@ Result<Verification> VerifyCluster(const Settings& settings,
 
 ExitCode Run(const Settings& settings, std::chrono::microseconds stall_timeout) {
   const Result<Verification> verification = VerifyCluster(settings, stall_timeout);
-  if (!verification) {
-    const ExitCode code = Report(settings, Json(), verification.error());
-    return verification.error().code == ErrorCode::kUnsupported ? kExitRefused : code;
-  }
+  if (!verification) return Report(settings, Json(), verification.error());
   settings.json ? PrintJsonReply(settings, ToJson(*verification), "verify")
                 : PrintText(*verification);
   return ExitCodeOf(*verification);
@@ -111,7 +108,7 @@ Command AddVerify(Syntax app) {
       "--verify-rate. If the hashes differ, the command names the member and the first differing "
       "keys, and explains\n"
       "the repair. It requires administrator permission.\n"
-      "Exit: 0 identical, 4 members differ, 5 a member gave no result or runs an older release.\n"
+      "Exit: 0 identical, 4 members differ, 5 a member gave no result.\n"
       "Examples:\n"
       "  quorate verify\n"
       "  quorate --json verify --wait 1m");

@@ -18,11 +18,6 @@ namespace {
 constexpr double kInTransaction = 0.65;  // the share of single writes. Transactions have more forms
 
 template <typename Reply>
-bool IsTooNew(const Result<Reply>& reply) {
-  return !reply && reply.error().code == ErrorCode::kUnsupported && !reply.error().maybe_applied();
-}
-
-template <typename Reply>
 Result<GetReply> ReplyForKey(const Result<Reply>& reply, const std::string& key) {
   if (!reply) return tl::make_unexpected(reply.error());
   GetReply got;
@@ -83,9 +78,6 @@ CallForms::Call<MultiGetReply> CallForms::MultiGet(std::vector<std::string> keys
 
 CallForms::Call<WriteReply> CallForms::Apply(Change change, WriteOptions options) {
   if (options.return_previous || !variety_.Of(kInTransaction)) {
-    auto reply = co_await ApplyAlone(change, options);
-    if (!IsTooNew(reply)) co_return reply;
-    options.idempotency_key.clear();
     co_return co_await ApplyAlone(change, options);
   }
   Transaction transaction;
@@ -122,8 +114,7 @@ CallForms::Call<WriteReply> CallForms::CompareAndSet(std::string key, Expectatio
   // An HTTP precondition cannot compare a value.
   const bool needs_transaction = http_ && std::holds_alternative<WithValue>(expect);
   if (!needs_transaction && !variety_.Of(kInTransaction)) {
-    auto reply = co_await CompareAndSetAlone(key, expect, value, options);
-    if (!IsTooNew(reply)) co_return reply;
+    co_return co_await CompareAndSetAlone(key, expect, value, options);
   }
   Transaction transaction;
   transaction.When(ComparisonFor(key, expect));
@@ -148,10 +139,6 @@ CallForms::Call<WriteReply> CallForms::CompareAndSetAlone(std::string key, Expec
 CallForms::Call<TransactionReply> CallForms::Execute(Transaction transaction,
                                                      WriteOptions options) {
   auto reply = co_await ExecuteRewritten(transaction, options);
-  if (IsTooNew(reply)) {
-    options.idempotency_key.clear();
-    reply = co_await client_.AsyncExecute(transaction, options, use_awaitable);
-  }
   // A reply without its results must reach the checkers as a wrong answer, and not end the test.
   if (reply && reply->results.empty()) reply->results.emplace_back();
   co_return reply;

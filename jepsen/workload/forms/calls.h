@@ -15,8 +15,7 @@
 
 namespace quorate::workload {
 
-// A write is sent alone, or in either branch of a plain, range or nested transaction. If the
-// cluster is too old for its form or its idempotency key, it is sent again without them.
+// A write is sent alone, or in either branch of a plain, range or nested transaction.
 class CallForms {
  public:
   template <typename Reply>

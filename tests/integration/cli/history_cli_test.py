@@ -59,7 +59,7 @@ class Switching(CommandLineTest):
         self.assertEqual(self.answer_on_a_terminal(b"\n", "history", "on"), OTHER)
         self.assertFalse(self.json("history", "status")["enabled"])
         notice = self.error_of(OK, "history", "on", "--prefix", "a/", "--max-bytes", "unlimited")
-        for words in ("CPU", "write rate times the retention", "Older releases", "backups"):
+        for words in ("CPU", "write rate times the retention"):
             self.assertIn(words, notice)
 
         self.expect(OK, "history", "on", "--retention", "2h")

@@ -17,13 +17,13 @@ bool Reports(Kind kind, const Json& sample, const Json& clients = Json::array())
   return std::ranges::count(Diagnose({NodeHistory(node)}), kind, &Finding::kind) > 0;
 }
 
-// All times are in hours. Older releases report no lifetime.
-bool ReportsClient(std::optional<int> lifetime, int left, int since_handshake) {
+// All times are in hours.
+bool ReportsClient(int lifetime, int left, int since_handshake) {
   Json use = Json::parse(R"({"name": "shop", "serial": "1", "etcd_authority": false, "expires": 1,
                              "from": "host", "port": "client", "connections": 1})");
   use["seconds_left"] = left * 3600;
   use["first_ms_ago"] = use["last_ms_ago"] = since_handshake * 3.6e6;
-  if (lifetime) use["lifetime_seconds"] = *lifetime * 3600;
+  use["lifetime_seconds"] = lifetime * 3600;
   return Reports(Kind::kClientCert, Json::object(), Json::array({use}));
 }
 
@@ -32,13 +32,6 @@ TEST(DoctorCertificates, FollowsTheWarningPeriodOfTheNode) {
     EXPECT_FALSE(Reports(Kind::kCertificate, {{field, 1}, {"expiring", Json::object()}}));
     EXPECT_TRUE(Reports(Kind::kCertificate, {{field, 1}, {"expiring", {{field, 9}}}}));
   }
-}
-
-TEST(DoctorCertificates, AllowsThirtyDaysForOlderReleases) {
-  EXPECT_FALSE(Reports(Kind::kCertificate, {{"certificate_days", 31}}));
-  EXPECT_TRUE(Reports(Kind::kCertificate, {{"certificate_days", 29}}));
-  EXPECT_FALSE(ReportsClient(std::nullopt, 31 * 24, 0));
-  EXPECT_TRUE(ReportsClient(std::nullopt, 29 * 24, 0));
 }
 
 TEST(DoctorCertificates, AConnectionMayOutlastAShortLivedCertificate) {

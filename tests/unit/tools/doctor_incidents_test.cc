@@ -136,13 +136,6 @@ TEST_F(DoctorIncidents, PeersKnowTheCrashesOfANodeThatIsDown) {
   EXPECT_EQ(Current(), "DOWN 3");
 }
 
-TEST_F(DoctorIncidents, TheUptimeRevealsARestartOfAnEarlierRelease) {
-  nodes_[1].document.erase("restarts");
-  EXPECT_EQ(Ended(), "");
-  nodes_[1].report.status->uptime = std::chrono::seconds(20);
-  EXPECT_EQ(Ended(), "RESTART 2");
-}
-
 TEST_F(DoctorIncidents, NamesAMemberWithAnUnknownClientAddress) {
   Kill(3, 10);
   Restart(1, "shutdown", 60, 55);
@@ -384,7 +377,7 @@ TEST_F(DoctorIncidents, MalformedHistoriesDoNotThrow) {
 }
 
 TEST_F(DoctorIncidents, ReportsCorruptionThatHasEndedEvenIfNoSampleSawIt) {
-  Set(1, 30, 20, "/corruption", "bad block");  // as an older release reports it
+  Set(1, 30, 20, "/corruption", "bad block");
   Set(2, 0, 0, "/repaired", true);
   Set(3, 30, 0, "/corruption", "bad block");
   std::set<std::uint64_t> reported;

@@ -160,18 +160,6 @@ TEST_F(DoctorLinks, ARestartIsNotLoss) {
   EXPECT_EQ(Kinds(), "");
 }
 
-TEST_F(DoctorLinks, OlderReleasesShowLossByDelayedPingsAtAnyDistance) {
-  for (const Direction link : kDirections) {
-    for (int ago = 0; ago < kSeconds; ++ago) StatsOf(link, ago).erase("sent_packets");
-  }
-  SetDistance(160'000);
-  Count({1, 2}, {40}, "resent_packets", 2);
-  Set({1, 2}, {40}, "slowest_us", 165'000);
-  EXPECT_EQ(Kinds(), "");
-  Set({1, 2}, {40}, "slowest_us", 520'000);
-  EXPECT_EQ(Kinds(), "LOSSY LINK");
-}
-
 TEST_F(DoctorLinks, AFullLinkIsNeitherLossyNorSlow) {
   Transfer({1, 2}, {40}, 10, 4e6, 900'000);
   for (const Direction link : {Direction{1, 2}, {2, 1}}) Set(link, {30}, "quickest_us", 600'000);

@@ -130,7 +130,7 @@ TEST_F(Doctor, SaysWhatARepairIsDoing) {
   }
 }
 
-TEST_F(Doctor, AsksToStartOnlyMissingVotersForACorruptNodeOfAnOlderRelease) {
+TEST_F(Doctor, AsksToStartOnlyMissingVotersForACorruptNode) {
   Alter(3, 1, [](Json& second) { second["corruption"] = "bad block"; });
   PeerStatus& peer = views_[2].report.status->peers.emplace_back();
   peer.id = 2;
@@ -258,24 +258,6 @@ TEST_F(Doctor, ALossyLinkLosesSomePingsAndNotAll) {
   EXPECT_NE(found[0].description.find("1 - 2: 20 of "), std::string::npos) << found[0].description;
 }
 
-TEST_F(Doctor, ALossyLinkHasToSendAgain) {
-  SetLink(1, 2, 10, "slowest_us", 210'000);
-  EXPECT_EQ(Kinds(), "") << "once";
-  SetLink(1, 2, 25, "slowest_us", 210'000);
-  EXPECT_EQ(Kinds(), "LOSSY LINK");
-  SetLink(1, 3, 25, "slowest_us", 210'000);
-  SetLink(2, 3, 25, "slowest_us", 210'000);
-  EXPECT_EQ(Kinds(), "") << "all are busy";
-}
-
-TEST_F(Doctor, ALinkIsNotLossyWhereNothingWasSentAgain) {
-  SetLink(1, 2, 25, "slowest_us", 210'000);
-  SetLink(1, 2, kSeconds, "resent_packets", 7);
-  EXPECT_EQ(Kinds(), "") << "the nodes are busy";
-  SetLink(1, 2, 20, "resent_packets", 12);
-  EXPECT_EQ(Kinds(), "LOSSY LINK");
-}
-
 TEST_F(Doctor, LargeValuesThatWereAlwaysThereAreNoNews) {
   Alter(1, kSeconds, [](Json& second) {
     second["large"] = {
@@ -362,18 +344,6 @@ TEST_F(Doctor, NamesAHotKey) {
   EXPECT_EQ(found[0].description.find("\"batch-7\": 17,012 of "), 0) << found[0].description;
   EXPECT_NE(found[0].description.find("key \"coun\\nter\""), std::string::npos)
       << found[0].description;
-}
-
-TEST_F(Doctor, NamesAHotClientByWhatEarlyReleasesSay) {
-  OnlyNodeOneIsAsked();
-  for (int id = 1; id <= 3; ++id)
-    Alter(id, kSeconds, [](Json& second) { second.erase("instance"); });
-  Alter(1, 10, [](Json& second) {
-    second["client"] = {{"name", "batch-7"}, {"count", 17'012}, {"of", 17'162}};
-    second["reads"] = {{"mean_us", 100}};
-    second["writes"]["mean_us"] = 30'000;
-  });
-  EXPECT_EQ(Kinds(), "HOT CLIENT");
 }
 
 TEST_F(Doctor, OldDataIsPartOfWhatCausesIt) {

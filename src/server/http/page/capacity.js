@@ -1,4 +1,4 @@
-// Describes the key count and the memory of a member. Older releases report neither.
+// Describes the key count and the memory of a member.
 import {bytes, count, duration} from "./format.js";
 
 const OLD_COUNT_MS = 5000;

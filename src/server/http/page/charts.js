@@ -15,7 +15,6 @@ const REQUEST_TYPES = [
   {name: "writes", colour: "orange", summaryOf: (sample) => sample.writes},
   readLevel("strong", "blue"), readLevel("bounded", "teal"), readLevel("session", "purple"), readLevel("eventual", "pink"),
   readLevel("as-of", "olive"), readLevel("strong-local", "brown"),
-  {name: "reads on older releases", colour: "grey", summaryOf: (sample) => sample.read_levels ? sample.read_levels.none : sample.reads},
 ];
 
 export function timeRange(now, minutes) {

@@ -7,7 +7,7 @@ import {perSecond} from "./history.js";
 const RECENT_CONTACT_MS = 750;  // three pings
 const OLD_DATA_MS = 2000;
 
-// Old releases have only voters, and do not say so.
+// The field is missing while the node knows no configuration with this member.
 export const isVoter = (member) => (member.member ?? "voter") === "voter";
 
 // True if the member's client port does not respond, although other members hear from it.
