@@ -109,6 +109,7 @@ AREAS = {
         "non-voter-campaigns": "a campaign of a member that does not vote",
         "even-voters-cut-off": "a leader without a majority of an even number of voters",
         "bootstrap-interrupted": "a leader change during bootstrap",
+        "old-version-raised": "a leader change in a cluster below the minimum feature version",
         "configuration-replaced": "a membership entry that another leader replaced",
         "foreign-directory": "a reply from a data directory that is not the member's",
     },

@@ -21,6 +21,8 @@ enum class InjectedBug {
   kAckBeforeSync,
   // A vote is sent before it is durable.
   kVoteNotPersisted,
+  // A new leader proposes commands without raising an old feature version first.
+  kOldVersionKept,
   // A heartbeat commits entries beyond the follower's verified prefix.
   kUnverifiedCommit,
   // Durability is tracked by (term, index) alone (ClickHouse Keeper #102629).
@@ -107,8 +109,6 @@ enum class InjectedBug {
   kPollAnyDirectory,
   // An answer to an earlier process counts for the poll with the same number.
   kPollOtherProcess,
-  // Members of a release without polls are polled too.
-  kPollOlderMember,
   // No node polls, however far away its leader is.
   kPollNeverUseful,
 

@@ -79,7 +79,7 @@ struct AppendReply {
   // one.
   Index state_needed_from = 0;
   // For how long the sender votes for nobody from the moment at which it took up what it
-  // acknowledges: what a lease rests on. 0: an older release, which does not say.
+  // acknowledges: what a lease rests on.
   Duration withholds{0};
 };
 
@@ -109,7 +109,6 @@ struct SnapshotOffer {
 // A follower asks the leader for a read index; `id` is fresh for each attempt (etcd #20418).
 struct ReadIndexRequest {
   std::uint64_t id = 0;
-  bool lease = false;  // an answer under a lease will do; older releases would make an anchor of it
   std::uint64_t read = 0;  // the sender's own, of RequestRead(): it is not sent
 };
 
@@ -123,8 +122,7 @@ struct ReadIndexReply {
 // "Campaign at once" (thesis 3.10).
 struct TimeoutNow {};
 
-// Asks a voter where its log ends (polls.h). Sent only to members with feature::kPolls, and answered
-// in any term.
+// Asks a voter where its log ends (polls.h). It is answered in any term.
 struct Poll {
   std::uint64_t id = 0;  // 0: a probe, which only measures the round trip
   ClockReading sent;     // its clock id names the process that asks

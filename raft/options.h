@@ -51,8 +51,9 @@ struct Options {
   // (lease.cc). All nodes promise, whatever this says.
   bool lease_reads = false;
 
-  // What this node understands. Less only in tests, where releases are mixed.
-  std::uint32_t feature_version = kFeatureVersion;
+  // A leader's first entry raises the cluster's feature version to this. Less only in tests, which
+  // need a cluster below kFeatureVersion.
+  std::uint32_t min_feature_version = kMinFeatureVersion;
   // If not 0, the cluster's feature version does not rise above it while this node is a member.
   std::uint32_t feature_hold = 0;
 

@@ -37,14 +37,14 @@ bool Raft::ConfirmedBy(NodeId peer) const {
 
 void Raft::RequestRead(Time now, std::uint64_t id) {
   if (Leader* leader = AsLeader()) {
-    TakeUpRead(now, *leader, {kNoNode, id, 0, /*lease=*/true});
+    TakeUpRead(now, *leader, {kNoNode, id, 0});
   } else {
     ForwardRead(now, id);
   }
 }
 
 void Raft::Handle(Time now, NodeId from, const ReadIndexRequest& request) {
-  const WaitingRead read{from, request.id, 0, request.lease};
+  const WaitingRead read{from, request.id, 0};
   if (Leader* leader = AsLeader()) {
     if (const auto peer = leader->peers.find(from); peer != leader->peers.end()) {
       peer->second.reads_at = log_.last();
@@ -57,7 +57,7 @@ void Raft::Handle(Time now, NodeId from, const ReadIndexRequest& request) {
 
 void Raft::TakeUpRead(Time now, Leader& leader, WaitingRead read) {
   if (!configuration().founded()) return AnswerRead(read, ReadFailure::kNoLeader);
-  if (const auto committed = CommittedUnderLease(now); committed && read.lease) {
+  if (const auto committed = CommittedUnderLease(now)) {
     read.index = *committed;
     return AnswerRead(read, ReadFailure::kNone, /*lease=*/true);
   }

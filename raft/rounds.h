@@ -22,7 +22,6 @@ struct WaitingRead {
   NodeId from = kNoNode;  // kNoNode: this node's own
   std::uint64_t id = 0;
   Index index = 0;  // the answer: the commit index when its round started
-  bool lease = false;  // ReadIndexRequest
 };
 
 struct Round {

@@ -1,7 +1,7 @@
 // Switches history on for `quorated --dev`, because the etcd API and Transact() need it.
 #pragma once
 
-#include <boost/asio/steady_timer.hpp>
+#include <boost/asio/io_context.hpp>
 #include <functional>
 
 #include "client/common/validation.h"
@@ -18,11 +18,9 @@ class DevHistory {
   DevHistory(boost::asio::io_context& loop, const Options& client_options, Done done);
 
  private:
-  void Enable();
   void OnReply(const Result<HistoryReply>& reply);
 
   const Done done_;
-  boost::asio::steady_timer retry_;
   Client client_;
 };
 

@@ -174,15 +174,9 @@ void AdmittedRequest::RepeatWrite(std::size_t result_bytes) {
 
 void AdmittedRequest::Reply(HttpReply reply) {
   const CallWindow::Demand& demand = permit_.plan().demand;
-  if (demand.returns_values && !TryReserve(reply.body)) {
-    if (!demand.writes) return RepeatRead(reply.body.size());
-    if (reply.status == 200 && MustDropResult()) {
-      load_.CountRejection(HttpLoad::Limit::kMemory);
-      reply = ErrorReply(
-          internal::MakeError(ErrorCode::kOverloaded, ErrorClass::kUnknown,
-                              "the write was executed, but this node has no memory for its result "
-                              "(--memory). Complete the upgrade to prevent this"));
-    }
+  // The result of a write is bounded by Exchange::max_result_bytes, and is sent in any case.
+  if (demand.returns_values && !TryReserve(reply.body) && !demand.writes) {
+    return RepeatRead(reply.body.size());
   }
   Send(std::move(reply));
 }
@@ -191,14 +185,6 @@ bool AdmittedRequest::TryReserve(std::string& body) {
   if (permit_.TryReserve(body.capacity())) return true;
   body.shrink_to_fit();
   return permit_.TryReserve(body.size());
-}
-
-// A cluster below the feature version ignores the limit on a result, so nothing else would bound
-// the memory.
-bool AdmittedRequest::MustDropResult() const {
-  const memory::Account& account = *exchange_.request.account;
-  return !exchange_.features.result_limits &&
-         !account.Allows({memory::Purpose::kUnboundedResult, /*bytes=*/1});
 }
 
 void AdmittedRequest::Reject(HttpLoad::Limit limit, const std::string& reason) {

@@ -49,7 +49,6 @@ class AdmittedRequest : public std::enable_shared_from_this<AdmittedRequest> {
   Permit::Done WhenPermitted(std::function<void()> again = {});
   void OnAbandoned();
   void RunHandler();
-  bool MustDropResult() const;
   void Reject(HttpLoad::Limit limit, const std::string& reason);
   void Send(HttpReply reply);
 

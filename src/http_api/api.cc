@@ -153,8 +153,7 @@ void HttpApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
                               .key = {},
                               .parameters = {},
                               .respond = {},
-                              .lanes = lanes_,
-                              .features = features_.load(std::memory_order_relaxed)};
+                              .lanes = lanes_};
   auto route = http_api::ParseTarget(exchange);
   if (!route) return reject(std::move(route.error()));
   std::make_shared<http_api::AdmittedRequest>(**route, std::move(exchange), std::move(id),

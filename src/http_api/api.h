@@ -13,7 +13,6 @@
 //   watch_hub.h, events.h   the changes for event streams, and their format
 #pragma once
 
-#include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <string>
 #include <string_view>
@@ -54,8 +53,6 @@ class HttpApi {
   // Charges the connection to the request's user, if that is known without asking the cluster.
   void ChargeToUser(const HttpRequest& request) const;
   void Handle(const HttpRequest& request, HttpReplyCallback respond);
-  // Sets Exchange::features for later requests. Any thread may call it.
-  void SetFeatures(http_api::Features value) { features_.store(value, std::memory_order_relaxed); }
 
  private:
   // Returns nullopt if the credentials are malformed.
@@ -68,7 +65,6 @@ class HttpApi {
   const bool ignores_credentials_;  // while access control is off, like any node without TLS
   const http_api::AccessRules access_rules_;
   internal::RequestIdGenerator request_ids_;
-  std::atomic<http_api::Features> features_{http_api::Features()};
 };
 
 }  // namespace quorate

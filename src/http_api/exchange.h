@@ -18,12 +18,6 @@
 
 namespace quorate::http_api {
 
-// What this node knows the cluster to support. It may lag behind.
-struct Features {
-  bool idempotency_keys = false;
-  bool result_limits = false;
-};
-
 struct Exchange {
   std::shared_ptr<UserClient> user_client;
   const HttpRequest& request;  // valid until the reply is sent
@@ -34,7 +28,6 @@ struct Exchange {
   Preconditions preconditions{};
   Cancellation cancellation{};  // of a write, whose attempts stop when its client leaves
   std::string idempotency_key{};
-  Features features{};
   std::size_t max_result_bytes = 0;  // of a write: the most that its reservation covers
 
   Client& client() const { return user_client->client; }

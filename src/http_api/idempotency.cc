@@ -43,17 +43,12 @@ bool IsKeyedWrite(const HttpRequest& request) {
   return request.path().starts_with("/v1/") && !keep_alive;
 }
 
-// A valid key is always sent, because this node may lag behind the cluster. A cluster below the
-// feature version rejects it with status 501, and executes nothing. The header is then ignored, and
-// the reply does not confirm it.
 void ServeKeyedWrite(RouteHandler handler, const Exchange& exchange) {
   Parsed<std::string> key = ParseIdempotencyKey(exchange.request);
-  if (!key && !exchange.features.idempotency_keys) return handler(exchange);
   if (!key) return exchange.respond(ErrorReply(400, "INVALID", key.error()));
   Exchange with_key = exchange;
   with_key.idempotency_key = *std::move(key);
-  with_key.respond = exchange.respond.Through([handler, exchange](HttpReply reply) {
-    if (reply.status == 501 && !exchange.features.idempotency_keys) return handler(exchange);
+  with_key.respond = exchange.respond.Through([exchange](HttpReply reply) {
     if (IsStoredOutcome(reply.status)) {
       reply.headers.emplace_back(kIdempotencyKey, exchange.request.Header(kIdempotencyKey));
     }

@@ -157,7 +157,6 @@ Decision Decide(const PoolState& pool, const HolderState& holder, const Claim& c
       return {!pool.IsScarce()};
     case Purpose::kResultBurst:  // A smaller pool would reject each write with a large result once.
       return {pool.limit >= 256 << 20};
-    case Purpose::kUnboundedResult:
     case Purpose::kOverhead:
       return {bytes <= pool.Free()};
     case Purpose::kScrape:  // It needs no permission, so only small holders get scarce memory.

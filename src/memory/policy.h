@@ -84,13 +84,12 @@ enum class Purpose : std::uint8_t {
   kPromise,          // the bound of a write's result, which is not charged; others: all promises
   kDrainingPromise,  // the same for a write whose execution frees about as much
   // Single uses.
-  kWait,             // a wait that keeps memory; others: what the thread's waiters keep
-  kGuessedReply,     // a reservation for a reply of unknown size
-  kResultBurst,      // many writes at once, before the size of their results is known
-  kUnboundedResult,  // the result of a write in a cluster that cannot limit results
-  kOverhead,         // the fixed cost of a connection
-  kScrape,           // a page of metrics
-  kKeepAlive,        // a keep-alive that is already charged to the reserve
+  kWait,          // a wait that keeps memory; others: what the thread's waiters keep
+  kGuessedReply,  // a reservation for a reply of unknown size
+  kResultBurst,   // many writes at once, before the size of their results is known
+  kOverhead,      // the fixed cost of a connection
+  kScrape,        // a page of metrics
+  kKeepAlive,     // a keep-alive that is already charged to the reserve
   // What is already held. If one of these is denied, the port takes the memory back.
   kHolding,          // all that the holder has
   kStalledTransfer,  // the bytes of a transfer without progress

@@ -12,6 +12,8 @@ namespace {
 constexpr std::string_view kBackupMagic = "quorate backup 1\n";
 constexpr std::string_view kConvertedMagic = "quorate backup 2\n";
 constexpr std::string_view kAnyMagic = "quorate backup ";
+// Part of the format: MagicOf() recognizes a converted backup by it, so it must never change.
+constexpr std::uint32_t kConvertedFeatureVersion = 14;
 // An etcd snapshot is a bbolt database.
 constexpr std::string_view kBoltMagic = "\xed\xda\x0c\xed";
 constexpr std::size_t kBoltMagicOffset = 16;
@@ -37,7 +39,7 @@ std::string_view MagicOf(const Manifest& manifest) {
 
 raft::Configuration ConvertedConfiguration() {
   raft::Configuration configuration;
-  configuration.feature_version = raft::feature::kEtcdMigration;
+  configuration.feature_version = kConvertedFeatureVersion;
   return configuration;
 }
 

@@ -29,7 +29,7 @@ struct Work {
 
 // The limits of one step of a range delete, of key expiry, and of the end of sessions.
 inline constexpr std::size_t kMaxStepKeys = 1'000;
-inline constexpr std::size_t kMaxStepBytes = 8 << 20;  // from raft::feature::kBoundedWork on
+inline constexpr std::size_t kMaxStepBytes = 8 << 20;  // from feature::kBoundedWork on
 
 // These decide what commands do, so a node always uses the defaults. Tests scale them down.
 struct WorkLimits {

@@ -1,5 +1,5 @@
-// The injected bug "trusted-hello". Every node poses as an older release, so each hello is accepted
-// without a confirmation, and without a comparison of the clusters' IDs.
+// The injected bug "trusted-hello". Every process has the same boot ID in the handshake, so the
+// answer of a member confirms its copies too. The clusters' IDs are not compared either.
 #include "src/server/peer/handshake.h"
 #include "tests/controls/linked_bugs.h"
 
@@ -28,7 +28,7 @@ peer::PeerHello WrappedHello(const PeerIdentity& self, const KnownMembers& known
   peer::PeerHello hello = RealHello(self, known);
   if (!trusts_hellos) return hello;
   hello.clear_cluster();
-  hello.clear_confirmable();
+  hello.clear_boot_id();
   return hello;
 }
 

@@ -257,18 +257,6 @@ TEST_F(DamagedExpiry, ResultsExpireUpToDamageThatWasUnknown) {
   ExpectAllExpiresAfterRepair();
 }
 
-TEST_F(DamagedExpiry, CommandsWithoutNamesWaitForTheRepair) {
-  Open("older");
-  SetFeatureVersion(raft::feature::kHistory);
-  AddKey("key", "");
-  Write(GrantCommand(1));
-  ReportDamage();
-  Settle();
-  EXPECT_TRUE(Has("key"));
-  EXPECT_EQ(db_->sessions().leases, 1U);
-  ExpectAllExpiresAfterRepair();
-}
-
 // This fails if a command reads something that the guard has not tried.
 TEST_F(DamagedExpiry, NoDamagedBlockStopsTheApplier) {
   constexpr std::size_t kOwners = 40;

@@ -116,10 +116,6 @@ void Cluster::Start(NodeId id, Index applied, bool state_lost) {
   node.core = std::make_unique<raft::Raft>(options, self, std::move(initial), now,
                                            /*seed=*/self.boot_id);
   node.apply_to = node.core->applied();
-  if (options.polling != raft::Polling::kAlways) return;
-  for (NodeId peer = 1; peer <= raft::kMaxMembers; ++peer) {
-    node.core->OnPeerFeatures(peer, raft::kFeatureVersion);
-  }
 }
 
 void Cluster::Crash(NodeId id) {

@@ -16,6 +16,9 @@ struct FailedAssertion {
 
 class Interpreter {
  public:
+  // Only the scripts about polls ask for them, so that the other traces show no probes.
+  Interpreter() { cluster_.options.polling = raft::Polling::kNever; }
+
   // Runs one line and returns what it printed. Throws std::invalid_argument (the line makes no
   // sense), FailedAssertion, BrokenInvariant.
   std::string Run(const std::string& line);

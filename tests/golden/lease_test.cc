@@ -1,4 +1,4 @@
-// Leader leases in clusters of real cores, with older releases and with links that stall.
+// Leader leases in clusters of real cores, with voters that promise nothing and links that stall.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -44,7 +44,7 @@ raft::NodeId LeaderOf(Cluster& cluster) {
   return raft::kNoNode;
 }
 
-// Makes replies look like those of a release without leases.
+// Removes the promises from all replies.
 void SayNothing(Cluster& cluster) {
   for (auto& [link, queue] : cluster.network) {
     for (InFlight& one : queue) {
@@ -68,7 +68,7 @@ TEST(Lease, NeedsAPromise) {
   EXPECT_FALSE(leader.CommittedUnderLease(cluster.now)) << "nobody has promised anything";
 
   cluster.Run(100 * kMs);
-  EXPECT_TRUE(leader.CommittedUnderLease(cluster.now)) << "later releases have taken their place";
+  EXPECT_TRUE(leader.CommittedUnderLease(cluster.now)) << "the promises have arrived";
 }
 
 TEST(Lease, EndsBeforeThePromises) {

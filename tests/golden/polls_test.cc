@@ -40,9 +40,7 @@ class PollingNode {
  public:
   explicit PollingNode(raft::VoterSet voters = {{1, 2, 3, 4, 5}, {}})
       : core_({.polling = raft::Polling::kAlways}, {2, UuidOf(2, 1), 77},
-              Initial(std::move(voters)), now_, 1) {
-    for (NodeId id = 1; id <= 7; ++id) core_.OnPeerFeatures(id, raft::kFeatureVersion);
-  }
+              Initial(std::move(voters)), now_, 1) {}
 
   void Follow(std::vector<raft::Entry> entries = {}) {
     Receive(1, 2, raft::Append{kKnown, kKnown.index, 0, std::nullopt, std::move(entries)});
@@ -199,13 +197,6 @@ TEST(Polls, AClockJumpVoidsOpenPolls) {
   EXPECT_FALSE(node.core().anchor());
   node.Receive(3, 2, node.Reply(kKnown));
   EXPECT_TRUE(node.core().anchor());
-}
-
-TEST(Polls, OlderReleasesAreNotPolled) {
-  PollingNode node;
-  node.core().OnPeerFeatures(4, raft::feature::kPolls - 1);
-  node.Follow();
-  EXPECT_EQ(node.polled(), (std::vector<NodeId>{1, 3, 5}));
 }
 
 TEST(Polls, AVoterAnswersOnlyItsIncarnationAndOnlyWhenItFollowsALeader) {

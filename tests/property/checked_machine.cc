@@ -3,6 +3,7 @@
 #include "base/assert.h"
 #include "src/server/scheduler/write_demand.h"
 #include "storage/state/allowance/allowance.h"
+#include "storage/state/commands/features.h"
 
 namespace quorate::property {
 namespace {
@@ -20,7 +21,7 @@ bool ExceedsBound(const storage::Work& work, const storage::Work& bound) {
 
 // Only these commands have parts that compare, count or select.
 bool MayVisit(const wire::Command& command, storage::Features features) {
-  return features.Has(raft::feature::kVisitPrices) &&
+  return features.Has(storage::feature::kVisitPrices) &&
          (command.has_range_transaction() || command.transaction().compare_size() > 0 ||
           !command.session().guard_key().empty());
 }
@@ -91,7 +92,7 @@ storage::Applied CheckedMachine::Apply(const raft::Entry& entry, Findings& findi
                              DescribeWork(declared));
   }
   if (command != nullptr && command->allowance() != 0 &&
-      (expects_allowances_ || features_.Has(raft::feature::kAllowances))) {
+      (expects_allowances_ || features_.Has(storage::feature::kAllowances))) {
     CheckAllowance(entry, *command, *applied, findings);
   }
   return *applied;
@@ -101,13 +102,12 @@ storage::Applied CheckedMachine::Apply(const raft::Entry& entry, Findings& findi
 void CheckedMachine::CheckAllowance(const raft::Entry& entry, const wire::Command& command,
                                     const storage::Applied& applied, Findings& findings) {
   const std::uint64_t own = command.allowance();
-  const std::uint64_t budget = features_.Has(raft::feature::kMixedWrites) ? command.budget() : 0;
+  const std::uint64_t budget = features_.Has(storage::feature::kMixedWrites) ? command.budget() : 0;
   const std::uint64_t available = std::max(own, std::min(own + carried_, budget));
   const std::uint64_t passed_on =
       budget == 0 ? 0 : std::max(0, sessions_.balances().Get(command.chain()));
   const std::uint64_t cost =
-      available - passed_on +
-      server::DemandOf(command, entry.data.size(), history_.status(), /*enforced=*/true).fixed;
+      available - passed_on + server::DemandOf(command, entry.data.size(), history_.status()).fixed;
   if (passed_on <= std::min(available, budget) && !ExceedsReservation(applied, cost, limits_) &&
       !HasUnpaidVisits(applied, cost, MayVisit(command, features_))) {
     return;

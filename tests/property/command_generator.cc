@@ -5,6 +5,7 @@
 #include <limits>
 
 #include "client/proto/limits.h"
+#include "storage/state/commands/features.h"
 
 namespace quorate::property {
 namespace {
@@ -123,12 +124,12 @@ wire::Command CommandGenerator::Command() {
 
 void CommandGenerator::FillOperation(wire::Command& command) {
   const GlobalModel& global = model_.global();
-  const bool known = model_.feature_version() >= raft::feature::kGlobalPrefixes;
+  const bool known = model_.feature_version() >= storage::feature::kGlobalPrefixes;
   if (OneIn(known ? 20 : 200)) return Fill(*command.mutable_change_global());
   if (OneIn(!global.prefixes.empty() && global.notices.size() < 3 ? 2 : 60)) {
     return Fill(*command.mutable_update_notices());
   }
-  if (OneIn(model_.feature_version() >= raft::feature::kHistory ? 2 : 10)) {
+  if (OneIn(model_.feature_version() >= storage::feature::kHistory ? 2 : 10)) {
     return FillHistoryOperation(command);
   }
   const std::uint64_t kind = Below(100);

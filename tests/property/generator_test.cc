@@ -7,6 +7,7 @@
 #include <set>
 #include <string>
 
+#include "storage/state/commands/features.h"
 #include "tests/property/command_generator.h"
 
 namespace quorate::property::generator_test {
@@ -57,7 +58,7 @@ void Step(const raft::Entry& entry, StateModel& model, Reached& reached) {
   reached.Count("an announced write", command.notice() != 0 && !model.global().prefixes.empty());
   reached.Count("a repeated opening", command.has_opening() && answer.repeated);
   reached.Count("a guarded write", !command.session().guard_key().empty() &&
-                                       model.feature_version() >= raft::feature::kGuardedWrites);
+                                       model.feature_version() >= storage::feature::kGuardedWrites);
   reached.Count("a repeated idempotency key",
                 answer.repeated && !command.has_session() && !command.has_opening());
   reached.Count("results are forgotten", model.idempotency().bytes() < result_bytes);
@@ -71,7 +72,7 @@ void Step(const raft::Entry& entry, StateModel& model, Reached& reached) {
   reached.Count("a lease expires with keys",
                 command.has_expire_leases() && model.keys().size() < keys);
   const bool deletes_by_name =
-      model.feature_version() >= raft::feature::kAllowances && model.keys().size() < keys;
+      model.feature_version() >= storage::feature::kAllowances && model.keys().size() < keys;
   reached.Count("a named key expires", deletes_by_name && command.expire().keys_size() > 0);
   reached.Count("a named lease expires", deletes_by_name && command.expire_leases().id_size() > 0);
   wire::WriteResult result;

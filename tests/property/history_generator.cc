@@ -3,6 +3,7 @@
 #include <iterator>
 
 #include "client/proto/limits.h"
+#include "storage/state/commands/features.h"
 #include "tests/property/command_generator.h"
 
 namespace quorate::property {
@@ -133,7 +134,7 @@ void CommandGenerator::Fill(wire::RangeCompare& compare) {
 }
 
 bool CommandGenerator::UsesRangeUpdates() {
-  return OneIn(model_.feature_version() >= raft::feature::kRangeUpdates ? 3 : 50);
+  return OneIn(model_.feature_version() >= storage::feature::kRangeUpdates ? 3 : 50);
 }
 
 void CommandGenerator::Fill(wire::RangePut& put) {

@@ -1,6 +1,6 @@
 // An upper bound for the work of a command. A short command can read or rewrite many values of the
 // maximum size, and their real sizes are known only when it is executed. The bound holds from
-// raft::feature::kBoundedWork on, whatever the command's outcome, and
+// feature::kBoundedWork on, whatever the command's outcome, and
 // tests/property/work_property_test.cc checks it against the work that the state machine counts.
 #pragma once
 

@@ -8,6 +8,7 @@
 #include <set>
 #include <string>
 
+#include "storage/state/commands/features.h"
 #include "tests/property/burst_generator.h"
 #include "tests/property/checked_machine.h"
 #include "tests/property/command_generator.h"
@@ -158,7 +159,7 @@ TEST(WorkProperty, BurstsAtTheLimitsStayWithinTheirBoundsAndHarmNoOtherUser) {
 }
 
 TEST(WorkProperty, BurstsStayWithinTheirAllowances) {
-  for (const std::uint32_t version : {raft::feature::kVisitPrices - 1, raft::kFeatureVersion}) {
+  for (const std::uint32_t version : {storage::feature::kVisitPrices - 1, raft::kFeatureVersion}) {
     for (std::uint64_t seed = 1; seed <= 4; ++seed) {
       EXPECT_EQ(BurstRun(version, seed, /*allowances=*/true).findings(), Findings())
           << "feature version " << version << ", seed " << seed;
@@ -167,7 +168,7 @@ TEST(WorkProperty, BurstsStayWithinTheirAllowances) {
 }
 
 TEST(WorkProperty, IgnoredAllowancesAreDetected) {
-  const BurstRun run(raft::feature::kAllowances - 1, 1, /*allowances=*/true);
+  const BurstRun run(storage::feature::kAllowances - 1, 1, /*allowances=*/true);
   EXPECT_TRUE(run.findings().contains(kBeyondAllowance));
 }
 
@@ -212,7 +213,7 @@ TEST(WorkProperty, EveryKindOfCommandStaysWithinItsBound) {
 
 TEST(WorkProperty, TheFaultsOfFeatureVersion11AreDetected) {
   using wire::Command;
-  const BurstRun run(raft::feature::kHistory, 1);
+  const BurstRun run(storage::feature::kHistory, 1);
   for (const char* violation : {kForeignDeletion, kOwnerLockedOut, kSplitLease}) {
     EXPECT_TRUE(run.findings().contains(violation)) << violation;
   }

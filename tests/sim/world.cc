@@ -15,6 +15,13 @@ constexpr std::uint64_t kMaxEvents = 20'000'000;
 constexpr SimTime kLook = Millis(10);
 constexpr SimTime kWatch = Millis(30);
 
+void CheckFeatureVersion(const AppliedEntry& step) {
+  if (step.entry.kind != raft::EntryKind::kCommand) return;
+  if (storage::Features(step.state.configuration).Has(raft::kMinFeatureVersion)) return;
+  Violate("commands-follow-the-minimum-version",
+          "entry " + std::to_string(step.entry.index) + " is applied with an old meaning");
+}
+
 }  // namespace
 
 World::World(const Plan& plan, std::ostream* trace)
@@ -51,10 +58,6 @@ World::World(const Plan& plan, std::ostream* trace)
   network_.OnDelivery(
       [this](raft::Message message) {
         Node& to = *nodes_[message.to];
-        const bool polls = plan_.raft.polling != raft::Polling::kNever;
-        if (polls && std::holds_alternative<raft::Heartbeat>(message.body)) {
-          for (std::size_t id = 1; id < nodes_.size(); ++id) to.LearnFeatures(*nodes_[id]);
-        }
         if (to.Admits(*nodes_[message.from])) to.Deliver(std::move(message));
       },
       [this](raft::NodeId from, raft::NodeId to, server::SnapshotMessage message) {
@@ -63,6 +66,7 @@ World::World(const Plan& plan, std::ostream* trace)
   environment_.on_ended = [this](raft::NodeId node) { faults_->OnEnded(node); };
   environment_.on_restore = [this](const ModelState& backup) { BeginHistory(backup); };
   environment_.on_applied = [this](const AppliedEntry& step) {
+    CheckFeatureVersion(step);
     watch_audit_.OnApply(step.entry, step.state);
     if (history_audit_) history_audit_->OnApply(step);
   };
@@ -126,8 +130,22 @@ bool World::RunUntil(const std::function<bool()>& reached, SimTime limit) {
   return reached();
 }
 
+// An older release bootstraps the cluster and serves no client. Its nodes are then all killed,
+// because they cannot run beside upgraded ones.
+void World::BootstrapAtOldVersion() {
+  RunUntil([this] { return invariants_.founded(); }, plan_.convergence_limit);
+  for (std::size_t id = 1; id < nodes_.size(); ++id) {
+    Node& node = *nodes_[id];
+    node.Upgrade();
+    if (node.down()) continue;
+    node.Kill();
+    faults_->OnEnded(id);
+  }
+}
+
 void World::RunFaultyPart() {
   for (std::size_t id = 1; id < nodes_.size(); ++id) nodes_[id]->Start();
+  if (plan_.first_feature_version < raft::kFeatureVersion) BootstrapAtOldVersion();
   for (const auto& client : clients_) client->Start();
   for (const auto& client : session_clients_) client->Start();
   for (const auto& client : history_clients_) client->Start();

@@ -81,6 +81,7 @@ class World {
   void RunUntil(SimTime limit);
   // Runs until `reached` or for at most `limit`, looking every few milliseconds.
   bool RunUntil(const std::function<bool()>& reached, SimTime limit);
+  void BootstrapAtOldVersion();
   void RunFaultyPart();
   void Heal();
   void Converge();

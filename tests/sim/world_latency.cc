@@ -24,12 +24,11 @@ void World::CheckLatencies() {
   if (plan_.profile != Profile::kRegions) return;
   DemoteLearners();
   for (int placement = 0; placement < kLeaderPlacements; ++placement) {
-    LatencyLimits limits{
-        .regions = plan_.network.regions,
-        .heartbeat = plan_.raft.heartbeat,
-        .voters = invariants_.roll().committed().voters.incoming,
-        .polls = plan_.older_nodes == 0 && plan_.raft.polling != raft::Polling::kNever,
-        .leases = plan_.raft.lease_reads};
+    LatencyLimits limits{.regions = plan_.network.regions,
+                         .heartbeat = plan_.raft.heartbeat,
+                         .voters = invariants_.roll().committed().voters.incoming,
+                         .polls = plan_.raft.polling != raft::Polling::kNever,
+                         .leases = plan_.raft.lease_reads};
     limits.leader = limits.voters[random_.Below(limits.voters.size())];
     MoveLeader(limits.leader);
     TimeEveryLevel(limits);

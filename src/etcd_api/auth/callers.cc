@@ -8,8 +8,8 @@
 namespace quorate::etcd_api {
 namespace {
 
-// The nodes reject an outdated key at once, but those before 0.6.0 do not know the keys. These
-// limits bound the time for which they serve a token of a changed password.
+// The nodes reject an outdated key at once. These limits bound the time for which the port itself
+// relies on the keys that it has read, and on access control being enforced.
 constexpr std::chrono::seconds kRefreshKeysAfter{1};
 constexpr std::chrono::seconds kMaxKeysAge{5};
 constexpr std::chrono::seconds kAccessReadTimeout{3};
@@ -99,7 +99,6 @@ bool Callers::MayBeNewer(const HttpRequest& request) {
 void Callers::CatchUpAndReadAccess(SharedRead<Access>::Done done) {
   catch_up_.Then([this, done = std::move(done)](const Result<HistoryPage>& state) {
     if (!state && enforced_) return done(tl::make_unexpected(state.error()));
-    if (state) tokens_.OnCaughtUp();
     ReadAccess(done);
   });
 }

@@ -78,7 +78,6 @@ void PolicyEditor::Submit(Job job) {
     const auto allowed = policy::ValidateAdministrator(*access);
     if (!allowed) return job.exchange->Fail(allowed.error());
     if (jobs_ >= kMaxQueuedEdits) return job.exchange->Fail(TooManyEditsStatus());
-    if (!access->accepts_basis) job.queue.clear();  // any two changes conflict
     job.exchange->permit.LeaveLane();
     Enqueue(job);
   });

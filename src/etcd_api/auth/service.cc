@@ -47,7 +47,7 @@ void CheckPassword(TokenAuthority& tokens, http_api::ClientPool& clients,
   const auto user = clients.Get(credentials, request.remote_address);
   if (user == nullptr) return exchange->Fail(TooManyPasswordsStatus());
   auto options = exchange->options<CallOptions>();
-  options.node = exchange->node.id;  // an older member would send no key
+  options.node = exchange->node.id;  // the port verifies tokens with the keys of its own node
   const bool pooled = clients.IsVerified(credentials, request.remote_address);
   user->client.AsyncReadAccess(options, [&tokens, &clients, exchange, credentials, user,
                                          pooled](const Result<Access>& access) {

@@ -11,7 +11,7 @@
 namespace quorate::etcd_api {
 namespace {
 
-constexpr std::string_view kSignedTokenPrefix = "v2:";  // older user names have no colon
+constexpr std::string_view kSignedTokenPrefix = "v2:";
 
 // Removes the last dot and the field after it, and returns that field. Empty without a dot.
 std::string_view TakeLastField(std::string_view& text) {

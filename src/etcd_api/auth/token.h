@@ -1,7 +1,7 @@
 // The text of the tokens that Authenticate issues. token_authority.h says what makes one valid.
 //
 //   signed      v2:USER.EXPIRY.SIGNATURE.MAC, with all but the expiry in base64
-//   unsigned    USER.EXPIRY.MAC, for clusters below feature version 14
+//   unsigned    USER.EXPIRY.MAC, which a node signs. Only a node without TLS issues and accepts it
 //
 // The key of the MAC is derived from the user's password hash (Access::token_keys), so a new
 // password invalidates the token.

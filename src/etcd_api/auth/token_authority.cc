@@ -20,8 +20,8 @@ std::optional<std::string> TokenAuthority::Issue(const std::string& user, std::s
                                                  std::chrono::sys_seconds now) {
   const std::chrono::sys_seconds expiry = TokenExpiry(now, node_.token_ttl);
   std::string unsigned_token = FormatToken({user, expiry}, key);
-  if (!node_.signs_tokens()) return unsigned_token;
   RefreshCredentials();
+  if (credentials_ == nullptr) return unsigned_token;
   if (const auto found = issued_.find(unsigned_token); found != issued_.end()) return found->second;
   const auto signature = tls::SignMessage(*credentials_, unsigned_token);
   if (!signature) return std::nullopt;
@@ -36,8 +36,8 @@ std::optional<std::string> TokenAuthority::Issue(const std::string& user, std::s
 bool TokenAuthority::IsValid(std::string_view token, const TokenClaims& claims,
                              std::string_view key, std::chrono::sys_seconds now) {
   if (now >= claims.expiry || !HasValidMac(token, key)) return false;
-  if (claims.signature.empty()) return caught_up_ && !node_.signs_tokens();
   RefreshCredentials();
+  if (claims.signature.empty()) return credentials_ == nullptr;
   const std::string_view mac = MacOf(token);
   const auto entry = verified_.lower_bound(mac);
   if (entry != verified_.end() && entry->first == mac) return now < entry->second;

@@ -16,7 +16,8 @@
 
 namespace quorate::etcd_api {
 
-// Its methods require a node with a member certificate. `key` is the user's Access::token_keys.
+// A node without TLS, such as that of --dev, uses unsigned tokens. `key` is the user's
+// Access::token_keys.
 class TokenAuthority {
  public:
   explicit TokenAuthority(const Node& node) : node_(node) {}
@@ -27,16 +28,12 @@ class TokenAuthority {
   // `claims` are those of `token`. Only the first use of a token costs more than an HMAC.
   bool IsValid(std::string_view token, const TokenClaims& claims, std::string_view key,
                std::chrono::sys_seconds now);
-  // Unsigned tokens are rejected until this is called. A node that still replays an old part of the
-  // log does not know the cluster's feature version.
-  void OnCaughtUp() { caught_up_ = true; }
 
  private:
   void RefreshCredentials();
   std::chrono::sys_seconds VerifySignature(const TokenClaims& claims, std::string_view key) const;
 
   const Node& node_;
-  bool caught_up_ = false;
   std::shared_ptr<const tls::Credentials> credentials_;  // on which both caches are based
   // By the unsigned token, so that a burst of logins needs one signature a second.
   std::map<std::string, std::string> issued_;

@@ -217,7 +217,6 @@ void Execution::Scan(const Part& part, const std::string& last) {
   const bool first_page = pages_++ == 0;
   auto options = exchange_.options<ScanOptions>();
   options.level = RevisionOf(part) == 0 ? kEventual : AsOf(RevisionOf(part));
-  // Scans otherwise stay at this node, because an older member would open a cursor.
   options.node = at_leader_ ? view_->leader : exchange_.node.id;
   options.kept_view = view_->kept_view;
   options.single_page = true;

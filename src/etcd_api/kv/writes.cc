@@ -185,8 +185,7 @@ void WritingTxn::OnExecuted(RangeTransactionReply reply) {
   view_->proof.certificate = reply.write.certificate;
   view_->proof.token = reply.write.token;
   if (defer_ == Defer::kEverything) view_->kept_view = reply.write.revision;
-  // A cluster below the feature version ignores the limit. Records without room are then read
-  // again.
+  // A call that has reserved nothing has no limit. Records without room are then read again.
   const std::size_t bytes = RecordBytesOf(reply.results);
   const bool fits = bytes <= max_result_bytes_ || exchange_->TryReserve(bytes);
   if (fits) view_->write_results = exchange_->permit.reservation().Split(bytes);

@@ -46,8 +46,6 @@ struct Node {
   std::chrono::seconds token_ttl{0};  // of the tokens that Authenticate issues; 0: unlimited
   // The node's current member certificate and the cluster's CAs. Null without them.
   std::function<std::shared_ptr<const tls::Credentials>()> credentials{};
-  // True once every member can verify signed tokens.
-  std::function<bool()> signs_tokens{};
   std::string version{kEtcdVersion};                   // the etcd release that the port reports
   int max_txn_operations = kDefaultEtcdTxnOperations;  // in one list of a Txn
   Store* store = nullptr;                              // for snapshots and hashes

@@ -1,6 +1,5 @@
 // Checks that the HTTP and etcd ports can get a write to the leader. Raft's own connections do not
-// prove that: the leader may be at its connection limit, or be of an older release that is reached
-// at its client address.
+// prove that: the leader may be at its connection limit.
 #pragma once
 
 #include <boost/asio/io_context.hpp>

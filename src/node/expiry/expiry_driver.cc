@@ -20,7 +20,6 @@ void ExpiryDriver::Tick(raft::Time now) {
   std::vector<HeldRenewal> held;
   for (Renewal& renewal : deps_.host.HeldRenewals()) {
     const std::uint64_t received_us = keeper_.Stamp(term, renewal.received);
-    renewal.queued = renewal.queued || deps_.writes.throttled();
     held.push_back({std::move(renewal), received_us});
   }
   auto plan = std::make_shared<ExpiryPlan>();

@@ -12,7 +12,6 @@ namespace quorate::server {
 struct Renewal {
   raft::Time received{0};
   std::string user{};
-  bool queued = false;                // otherwise it is on its way through the log
   std::uint64_t session = 0;          // 0: none
   std::uint64_t lease = 0;            // 0: none
   std::vector<std::uint64_t> keys{};  // the Fnv1a64() of each key that gets a new TTL

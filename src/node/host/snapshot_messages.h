@@ -30,7 +30,7 @@ struct SnapshotReply {
   bool gone = false;        // the sender has dropped the snapshot, or cannot read it
   std::uint64_t total = 0;  // size of the whole file in bytes
   Bytes data;
-  std::uint64_t window = 0;  // the sender's kMaxSnapshotWindow; 0 before version 0.4.0
+  std::uint64_t window = 0;  // the sender's kMaxSnapshotWindow
 };
 
 using SnapshotMessage = std::variant<SnapshotRequest, SnapshotReply>;

@@ -64,7 +64,6 @@ class WritePath {
   void Stop() { stopped_ = true; }
   bool stopped() const { return stopped_; }
   // True while writes wait in the throttle, which the leader's own commands overtake.
-  bool throttled() const { return !throttle_.empty(); }
 
   // Records the core's commit index. `by` is the node whose acknowledgement has just arrived.
   void RecordCommit(raft::Time now, raft::NodeId by);

@@ -58,7 +58,6 @@ class HttpRouter {
   // The settings of the HTTP API, from which the etcd API derives its own. Thread-safe.
   const Options& client_options() const { return api_.client_options(); }
   const http_api::AccessRules& access_rules() const { return api_.access_rules(); }
-  void SetFeatures(http_api::Features value) { api_.SetFeatures(value); }
 
   // Enables the paths that need a running node. Before this call they return 503 with the startup
   // progress, while "/" and /healthz succeed. Event loop thread only.

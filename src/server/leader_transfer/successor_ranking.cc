@@ -21,7 +21,7 @@ Standing StandingOf(Fitness fitness) {
   switch (fitness) {
     case Fitness::kFit:
       return {1, Prospect::kServes, Urgency::kWorking};
-    // Members of older releases report nothing. The leader's own measurements must vouch for them.
+    // Without a report, the leader's own measurements must vouch for the member.
     case Fitness::kUnknown:
       return {2, Prospect::kUncertain, Urgency::kSlow};
     case Fitness::kSuspended:

@@ -51,8 +51,7 @@ void CorruptionMonitor::Sweep(raft::Time now) {
   }
   if (decision.start_check) deps_.verifier.RequestCheck();
   if (!core.state_damaged()) return VerifyTables(now);
-  // A transfer would keep the check out of the log, and a successor of an older release starts
-  // none.
+  // A transfer would keep the check out of the log.
   if (!decision.start_check) GiveUpLeadership(input, now);
 }
 

@@ -1,6 +1,6 @@
 // Decides when a member may discard its corrupt database before it has another. That is necessary
-// without space for both, and for every repair of a member that runs an older release. The policy
-// does no I/O: corruption_monitor.h supplies the inputs and carries out the decisions.
+// without space for both. The policy does no I/O: corruption_monitor.h supplies the inputs and
+// carries out the decisions.
 #pragma once
 
 #include <map>

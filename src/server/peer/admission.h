@@ -24,8 +24,7 @@ class PeerAdmission {
   PeerAdmission(raft::NodeId id, const raft::Uuid& uuid, raft::Time now)
       : id_(id), uuid_(uuid), started_(now) {}
 
-  // A node of this cluster has answered as `member` at one of that member's addresses. `boot_id` is
-  // 0 for an older release.
+  // A node of this cluster has answered as `member` at one of that member's addresses.
   void OnAnswer(raft::NodeId member, std::uint64_t boot_id) { answered_[member] = boot_id; }
   void OnAdmitted(const peer::PeerHello& hello);
   void Forget(raft::NodeId member) { answered_.erase(member); }

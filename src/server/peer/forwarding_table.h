@@ -1,5 +1,5 @@
-// The peer addresses at which the HTTP and etcd ports reach the other members. A member of an older
-// release has none, and is reached at its client address.
+// The peer addresses at which the HTTP and etcd ports reach the other members. A member has none
+// until a handshake with it has succeeded.
 #pragma once
 
 #include <cstdint>

@@ -17,15 +17,12 @@ LinkWatchdog::Verdict LinkWatchdog::Tick(const LinkSample& link) {
       std::exchange(control_breaks_, link.control.breaks) != link.control.breaks &&
       silence_ >= kDeadAfter / 2;
   const bool answered = std::exchange(pongs_, link.pongs) != link.pongs;
-  silence_ =
-      answered || timed_out || !link.expects_pongs ? raft::Duration(0) : silence_ + kLinkTick;
+  silence_ = answered || timed_out || !link.control.open ? raft::Duration(0) : silence_ + kLinkTick;
   // Jitter can move a pong into the next tick.
-  const bool peer_answers = link.expects_pongs && silence_ <= kLinkTick;
+  const bool peer_answers = link.control.open && silence_ <= kLinkTick;
 
-  const ArrivedBytes arrived =
-      link.arrived.value_or(ArrivedBytes{link.append.acknowledged, link.snapshot.acknowledged});
-  const Delivery entries = append_.Tick(link.append, arrived.append, peer_answers);
-  const Delivery chunks = snapshot_.Tick(link.snapshot, arrived.snapshot, peer_answers);
+  const Delivery entries = append_.Tick(link.append, link.arrived.append, peer_answers);
+  const Delivery chunks = snapshot_.Tick(link.snapshot, link.arrived.snapshot, peer_answers);
   const std::uint64_t bytes = entries.bytes + chunks.bytes;
   const bool cannot_connect = peer_answers && !link.append.open;
   delivery_ = {.bytes = bytes,

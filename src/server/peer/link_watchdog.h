@@ -36,10 +36,8 @@ struct LinkSample {
   LaneSample control{};
   LaneSample append{};
   LaneSample snapshot{};
-  bool expects_pongs = false;  // the control lane is open, and the peer's release answers pings
   std::uint64_t pongs = 0;
-  // From the last pong. Older releases omit it, and TCP's acknowledgements count instead.
-  std::optional<ArrivedBytes> arrived{};
+  ArrivedBytes arrived{};  // from the last pong
   raft::Duration round_trip{0};
 };
 

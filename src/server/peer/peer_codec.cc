@@ -155,7 +155,7 @@ std::optional<raft::MessageBody> TakeBody(const peer::RaftMessage& from, std::st
     case peer::RaftMessage::kVoteReply: {
       const auto& vote = from.vote_reply();
       return raft::VoteReply{vote.pre_vote(), vote.for_term(), vote.granted(), vote.boot_id(),
-                             std::max(vote.feature_version(), 1U)};
+                             vote.feature_version()};
     }
     case peer::RaftMessage::kAppend:
       return TakeAppend(from.append(), from.term(), body);
@@ -179,8 +179,7 @@ std::optional<raft::MessageBody> TakeBody(const peer::RaftMessage& from, std::st
       return raft::SnapshotOffer{offer.snapshot(), position};
     }
     case peer::RaftMessage::kReadIndexRequest:
-      return raft::ReadIndexRequest{from.read_index_request().id(),
-                                    from.read_index_request().lease()};
+      return raft::ReadIndexRequest{from.read_index_request().id()};
     case peer::RaftMessage::kReadIndexReply: {
       const auto& reply = from.read_index_reply();
       return raft::ReadIndexReply{reply.id(), reply.granted(), reply.index(), reply.lease()};
@@ -275,7 +274,7 @@ void PutBody(const raft::MessageBody& from, peer::RaftMessage& to, std::string& 
           },
           [&](const raft::ReadIndexRequest& request) {
             to.mutable_read_index_request()->set_id(request.id);
-            to.mutable_read_index_request()->set_lease(request.lease);
+            to.mutable_read_index_request()->set_lease(true);
           },
           [&](const raft::ReadIndexReply& reply) {
             auto* out = to.mutable_read_index_reply();

@@ -47,7 +47,6 @@ class PeerLane final : private ConnectionEvents {
   const boost::asio::ip::tcp::endpoint& remote() const { return remote_; }
   bool open() const { return state_ == State::kOpen; }
   std::size_t queued_bytes() const { return connection_ ? connection_->queued_bytes() : 0; }
-  bool sends_pings() const;
   LaneSample Sample();
   // Keeps a transfer from delaying the heartbeats that share its network path.
   void AvoidDeepQueue(const LaneSample& sample);

@@ -150,7 +150,7 @@ void PeerProber::OnSockets(raft::NodeId peer, const LinkSample& sample) {
   }
 }
 
-void PeerProber::OnArrivalReport(raft::NodeId peer, const std::optional<ArrivedBytes>& arrived) {
+void PeerProber::OnArrivalReport(raft::NodeId peer, const ArrivedBytes& arrived) {
   const auto found = links_.find(peer);
   if (found == links_.end()) return;
   ++found->second.pongs;

@@ -58,7 +58,7 @@ struct LinkStats {
   // Now.
   std::uint64_t queued_bytes = 0;                     // of all lanes, not yet acknowledged by TCP
   std::optional<raft::Duration> transfer_round_trip;  // TCP's, of a lane with a backlog
-  std::optional<ArrivedBytes> arrived;
+  ArrivedBytes arrived;
   std::optional<raft::Time> last_heard;  // when the last frame of any type arrived
   std::optional<raft::Time> last_ping;   // from the peer
   std::optional<raft::Time> last_pong;
@@ -98,7 +98,7 @@ class PeerProber {
   void OnRetransmits(raft::NodeId peer, std::uint64_t packets);
   void OnSockets(raft::NodeId peer, const LinkSample& sample);
   // Called for every pong.
-  void OnArrivalReport(raft::NodeId peer, const std::optional<ArrivedBytes>& arrived);
+  void OnArrivalReport(raft::NodeId peer, const ArrivedBytes& arrived);
 
   const std::map<raft::NodeId, LinkStats>& links() const { return links_; }
   // The default placement if the peer has reported none.

@@ -18,7 +18,7 @@ inline constexpr std::uint32_t kMaxLeaderPriority = 1000;
 // A node's own verdict on whether it could lead now. The numbers are sent to peers.
 // leader_transfer/successor_ranking.cc ranks the values.
 enum class Fitness : std::uint8_t {
-  kUnknown = 0,  // an older release, or a reason that only a later release knows
+  kUnknown = 0,  // no report yet, or a reason that only a later release knows
   kFit = 1,
   kCatchingUp = 2,
   kShuttingDown = 3,

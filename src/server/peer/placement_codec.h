@@ -7,7 +7,7 @@
 namespace quorate::server {
 
 peer::Placement Encode(const Placement& placement);
-// Drops or limits invalid values. The empty message of an older release gives the defaults.
+// Drops or limits invalid values.
 Placement Decode(const peer::Placement& message);
 
 }  // namespace quorate::server

@@ -1,13 +1,20 @@
 // Finds the feature version that a command needs, from its operation and its fields.
 #pragma once
 
+#include <cstdint>
+
 #include "client/proto/wire.pb.h"
-#include "src/server/protocol/operations.h"
 
 namespace quorate::server {
 
-// Returns the newest feature that the command uses. A guard key needs no version, because all
-// members ignore it until its feature is active.
+// The feature version that every member needs before a command may enter the log. The state machine
+// of the previous release would ignore unknown fields and diverge.
+struct RequiredFeature {
+  std::uint32_t version = 0;  // 0 if raft::kMinFeatureVersion will do
+  const char* name = "";      // for error messages, such as "a key TTL"
+};
+
+// Returns the newest feature that the command uses.
 RequiredFeature RequiredFeatureOf(const wire::Command& command);
 
 }  // namespace quorate::server

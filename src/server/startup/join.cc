@@ -130,10 +130,11 @@ storage::Result<peer::PeerHelloReply> RequestJoin(const JoinTarget& node, raft::
       status == wire::FrameStatus::kComplete && frame.type == wire::FrameType::kPeerHello &&
       reply.ParseFromArray(frame.header.data(), static_cast<int>(frame.header.size()));
   if (valid && reply.cluster_id() != 0) return reply;
-  return storage::Fail(
-      storage::ErrorCode::kInvalid,
-      node.ToString() +
-          " does not support --join: it is a client address, or the node runs an older release");
+  return storage::Fail(storage::ErrorCode::kInvalid,
+                       node.ToString() +
+                           " does not support --join: it is a client address, or the node's "
+                           "release is too old. Pass "
+                           "a peer address, or upgrade that node (docs/operations/upgrades.md)");
 }
 
 // Calls `function` for all items at once, and returns the results in their order.

@@ -47,7 +47,7 @@ void RestartLog::Load() {
   std::uint64_t number = 0;
   std::int64_t marked_ms = 0;
   in >> state >> number >> marked_ms;
-  // The header is outdated if an earlier release has run since, and useless if the clock went back.
+  // The header is outdated if a later start left no record, and useless if the clock went back.
   const bool valid = in && number + 1 == start_number_ && marked_ms > 0 && marked_ms <= started_ms_;
   Restart old;
   while (restarts_.size() < kMaxRestarts && in >> old.cause >> old.stopped_ms >> old.started_ms) {

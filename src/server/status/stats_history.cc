@@ -111,7 +111,7 @@ Json TopInstanceJson(const HeavyHitters& all) {
   return top;
 }
 
-// Reports one half of an entry such as "put name". Earlier releases of `quorate doctor` read this.
+// Reports one half of an entry such as "put name".
 Json TopEntryPartJson(const HeavyHitters& all, bool operation) {
   Json top = TopEntryJson(all);
   const std::string name = top["name"];
@@ -257,7 +257,6 @@ void AddCertificateFields(const Metrics& metrics, std::chrono::duration<double> 
   };
   add_days(second, "certificate_days", metrics.own_certificates.expiry);
   add_days(second, "authority_days", metrics.authorities.expiry);
-  // Present even if it is empty, because its absence identifies an older release.
   Json expiring = Json::object();
   add_days(expiring, "certificate_days", metrics.own_certificates.warned_expiry);
   add_days(expiring, "authority_days", metrics.authorities.warned_expiry);

@@ -33,7 +33,7 @@ void ReadIndexLog::OnRequest(raft::NodeId peer, std::uint64_t number, ReadOrigin
 
 void ReadIndexLog::OnReply(raft::NodeId peer, std::uint64_t number, bool granted, raft::Time now) {
   auto found = pending_.extract({peer, number});
-  if (found.empty()) return;  // older releases send no request ids
+  if (found.empty()) return;  // the request named no reads, or was dropped
   const raft::Duration took = now - found.mapped().at;
   const bool slow = granted && slow_detector_.ObserveIsSlow(took, limits_.slow_request);
   ReadIndexRecord record{.at = std::chrono::system_clock::now(),

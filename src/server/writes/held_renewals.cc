@@ -71,7 +71,6 @@ std::vector<Renewal> CollectHeldRenewals(RequestTracker& requests, const Service
     Renewal& renewal = held.emplace_back(pending->scheduled->renewal);
     renewal.received = pending->request.received;
     renewal.user = client.user;
-    renewal.queued = pending->queued;
   }
   return held;
 }

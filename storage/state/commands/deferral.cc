@@ -33,7 +33,7 @@ std::int64_t CostToChain(const wire::Command& command, const Applied& applied) {
 // All balances are zero below feature::kMixedWrites.
 std::uint64_t AllowanceOf(const wire::Command& command, Features features,
                           const ChainBalances& balances, raft::Index index) {
-  if (command.allowance() == 0 || !features.Has(raft::feature::kAllowances)) return 0;
+  if (command.allowance() == 0 || !features.Has(feature::kAllowances)) return 0;
   QUORATE_INJECTED_BUG(kSmallAllowances) {
     const std::uint64_t random = (index * 0x9e3779b97f4a7c15) >> 40;
     if (random % 3 == 0) return 1 + random % (random % 5 == 0 ? 101 : 29);
@@ -44,11 +44,11 @@ std::uint64_t AllowanceOf(const wire::Command& command, Features features,
 // A command without an allowance or without a budget passes the balance on.
 void UpdateChain(const wire::Command& command, const MutationContext& context, Applied& applied,
                  Sessions& sessions) {
-  if (command.chain() == 0 || !context.features.Has(raft::feature::kAllowances)) return;
+  if (command.chain() == 0 || !context.features.Has(feature::kAllowances)) return;
   const bool deferred = applied.outcome == Outcome::kDeferred;
   QUORATE_SITUATION_IF("write-deferred", deferred);
   sessions.chains().Update(command.chain(), deferred, context.keys);
-  if (!context.features.Has(raft::feature::kMixedWrites)) return;
+  if (!context.features.Has(feature::kMixedWrites)) return;
   if (context.meter != nullptr) RecordSpending(*context.meter, context.visits, applied);
   if (command.budget() == 0 && !command.starts_chain() && !deferred) return;
   const std::int64_t balance =

@@ -65,7 +65,7 @@ Result<OperationOutcome> Execute(const wire::DeleteRange& command, const Mutatio
       result.set_resume(std::move(key));
       break;
     }
-    if (context.features.Has(raft::feature::kBoundedWork)) context.RemoveIndexRows(key, head);
+    if (context.features.Has(feature::kBoundedWork)) context.RemoveIndexRows(key, head);
     context.keys.Delete(key);
     ++deleted;
   }
@@ -115,8 +115,7 @@ Status ExecuteWrite(const wire::Command& command, const MutationContext& context
   if (IsBlind(command, context)) {
     QUORATE_RETURN_IF_ERROR(context.DetachFromLease(command.put().key()));
     context.keys.Put(command.put().key(), {.mod_index = applied.index}, command.put().value());
-    applied.found =
-        !context.features.Has(raft::feature::kRangeUpdates) || !context.keys.PutCreatedKey();
+    applied.found = !context.features.Has(feature::kRangeUpdates) || !context.keys.PutCreatedKey();
     return {};
   }
   return ExecuteWithResult(
@@ -137,15 +136,15 @@ Outcome OutcomeOnOlderMembers(const AccessPolicy* access) {
 
 // For the operations outside OperationTraits::kHistoryFeature.
 bool IsKnownToAllMembers(const wire::Command& command, Features features) {
-  if (command.has_update_backups()) return features.Has(raft::feature::kBackupRecords);
-  return features.Has(raft::feature::kGlobalPrefixes) ||
+  if (command.has_update_backups()) return features.Has(feature::kBackupRecords);
+  return features.Has(feature::kGlobalPrefixes) ||
          !(command.has_change_global() || command.has_update_notices());
 }
 
 // Returns kDone if a command of OperationTraits::kHistoryFeature may be executed.
 Outcome AdmitHistoryFeature(const wire::Command& command, const Beside& beside,
                             const AccessPolicy* access) {
-  if (!beside.features.Has(raft::feature::kHistory)) return OutcomeOnOlderMembers(access);
+  if (!beside.features.Has(feature::kHistory)) return OutcomeOnOlderMembers(access);
   if (command.has_session() && (command.has_maintain_history() || command.has_expire_leases())) {
     return Outcome::kRejected;
   }
@@ -157,14 +156,14 @@ Outcome AdmitHistoryFeature(const wire::Command& command, const Beside& beside,
 
 // Older releases skip the unknown field, so it counts only once every member knows it.
 bool IsOpening(const wire::Command& command, Features features) {
-  return command.has_opening() && features.Has(raft::feature::kOpeningWrites);
+  return command.has_opening() && features.Has(feature::kOpeningWrites);
 }
 
 // Returns 0 if the command has no session.
 std::uint64_t SessionOf(const wire::Command& command, Features features, const Sessions& sessions) {
   if (IsOpening(command, features)) return sessions.tokens().SessionOf(command.opening().token());
   const std::string& token = command.close_session().token();
-  if (!token.empty() && features.Has(raft::feature::kOpeningWrites)) {
+  if (!token.empty() && features.Has(feature::kOpeningWrites)) {
     return sessions.tokens().SessionOf(token);
   }
   if (command.has_keep_session()) return command.keep_session().id();
@@ -181,7 +180,7 @@ bool MayUseSession(const wire::Command& command, const AccessPolicy& access, Fea
   if (id == 0) return true;
   if (access.enforced) {
     return sessions.BelongsTo(id, command.user()) ||
-           (command.has_close_session() && features.Has(raft::feature::kSessionShares) &&
+           (command.has_close_session() && features.Has(feature::kSessionShares) &&
             access.IsAdmin(command.user()));
   }
   sessions.Claim(id, command.user());
@@ -190,14 +189,13 @@ bool MayUseSession(const wire::Command& command, const AccessPolicy& access, Fea
 
 Share ShareOf(const wire::Command& command, const AccessPolicy* access, Features features) {
   const bool limited = access != nullptr && access->enforced &&
-                       features.Has(raft::feature::kSessionShares) &&
-                       !access->IsAdmin(command.user());
+                       features.Has(feature::kSessionShares) && !access->IsAdmin(command.user());
   return limited ? Share::kLimited : Share::kUnlimited;
 }
 
 void ExecuteAccessChange(const wire::Command& command, KeySpace& rows, const Beside& beside,
                          Applied& applied) {
-  beside.access.Execute(command, rows, applied, beside.features.Has(raft::feature::kMixedWrites));
+  beside.access.Execute(command, rows, applied, beside.features.Has(feature::kMixedWrites));
   if (applied.outcome != Outcome::kDone) return;
   const auto& removed = command.change_access().removed_users();
   beside.sessions.EndSessionsOf({removed.begin(), removed.end()}, beside.features, rows);
@@ -209,7 +207,7 @@ void ExecuteHistoryChange(wire::ChangeHistory change, const MutationContext& con
                           History& history, Applied& applied) {
   const bool covers_all = history.status().enabled && history.status().prefix.empty();
   if (covers_all && !change.enable().empty() && change.enable().size() <= wire::kMaxKeyBytes &&
-      context.features.Has(raft::feature::kRangeUpdates)) {
+      context.features.Has(feature::kRangeUpdates)) {
     const auto lowers = [](std::uint64_t limit, std::uint64_t current) {
       return limit != 0 && (current == 0 || limit < current);
     };
@@ -253,7 +251,7 @@ Status Dispatch(const wire::Command& command, const MutationContext& context, co
     case wire::Command::kVerify:
       return {};  // the database hashes its state after this entry
     case wire::Command::kExpire:
-      if (command.expire().results() && context.features.Has(raft::feature::kIdempotencyKeys)) {
+      if (command.expire().results() && context.features.Has(feature::kIdempotencyKeys)) {
         return ForgetResults(context.clock_us, context.keys);
       }
       return beside.deadlines.Expire(command.expire(), context.clock_us, context.features,
@@ -329,7 +327,7 @@ Status ExecuteIfAllowed(const wire::Command& command, const MutationContext& con
   }
   const auto dispatch = [&] { return Dispatch(command, context, beside, access, applied); };
   if (traits.order != OperationTraits::kReadsFirst) return dispatch();
-  if (command.has_idempotency() && context.features.Has(raft::feature::kIdempotencyKeys)) {
+  if (command.has_idempotency() && context.features.Has(feature::kIdempotencyKeys)) {
     return ExecuteIdempotent(command, context, applied, dispatch);
   }
   return RunOrDefer(context, applied, dispatch);
@@ -337,7 +335,7 @@ Status ExecuteIfAllowed(const wire::Command& command, const MutationContext& con
 
 // Older releases skip the unknown field, so a guard key counts only once every member knows it.
 bool IsGuarded(const wire::Command& command, Features features) {
-  return !command.session().guard_key().empty() && features.Has(raft::feature::kGuardedWrites);
+  return !command.session().guard_key().empty() && features.Has(feature::kGuardedWrites);
 }
 
 // The outcome does not show whether the guard key is absent or belongs to another session.
@@ -369,7 +367,7 @@ Status ExecuteOpening(const wire::Command& command, MutationContext context, con
   const std::string& token = command.opening().token();
   const bool has_transaction =
       command.has_transaction() ||
-      (command.has_range_transaction() && context.features.Has(raft::feature::kRangeOpenings));
+      (command.has_range_transaction() && context.features.Has(feature::kRangeOpenings));
   if (!has_transaction || command.has_session() || token.size() != wire::kOpeningTokenBytes) {
     applied.outcome = Outcome::kRejected;
     return {};
@@ -456,7 +454,7 @@ Status ExecuteCommand(const wire::Command& command, KeySpace& unmetered, const B
   VisitPricer pricer(beside.features, meter, visits);
   LeaseAccess leases(keys, {access.get(), command.user(), beside.features}, visits);
   std::uint64_t copied_bytes = 0;
-  const bool limits_result = beside.features.Has(raft::feature::kCompleteReplies);
+  const bool limits_result = beside.features.Has(feature::kCompleteReplies);
   const MutationContext context{.keys = keys,
                                 .ttl_expiry = beside.deadlines,
                                 .leases = leases,
@@ -511,13 +509,13 @@ Result<Applied> Execute(const raft::Entry& entry, const wire::Command* command, 
   Applied applied = NewApplied(entry);
   beside.global.BeginEntry(entry.term, keys);
   // Older releases write keys without noting it, so only a cluster that never had one can be new.
-  if (!beside.features.Has(raft::feature::kEtcdMigration)) beside.history.set_new_cluster(false);
+  if (!beside.features.Has(feature::kEtcdMigration)) beside.history.set_new_cluster(false);
   if (entry.kind == raft::EntryKind::kConfiguration) {
     if (const auto now = raft::Configuration::Decode(entry.data.view())) {
       beside.features = Features(now->feature_version);
     }
     if (entry.index == 1) {
-      beside.history.set_new_cluster(beside.features.Has(raft::feature::kEtcdMigration));
+      beside.history.set_new_cluster(beside.features.Has(feature::kEtcdMigration));
     }
   }
   if (entry.kind != raft::EntryKind::kCommand) return applied;

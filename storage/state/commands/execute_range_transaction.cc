@@ -37,7 +37,7 @@ class RangeExecution {
         history_(history),
         state_(context.keys),
         reader_(state_, context.index - 1, history, context.visits,
-                context.features.Has(raft::feature::kBoundedWork)),
+                context.features.Has(feature::kBoundedWork)),
         size_(context.max_result_bytes) {}
 
   Checked<> Run(const wire::RangeTransaction& transaction, wire::RangeTransactionResult& result);
@@ -228,7 +228,7 @@ Checked<> ExecuteRangeTransaction(const wire::RangeTransaction& transaction,
                                   const MutationContext& context, const HistoryStatus& history,
                                   wire::RangeTransactionResult& result) {
   if (!ValidateShape(transaction)) return Refuse(Outcome::kRejected);
-  if (!context.features.Has(raft::feature::kRangeUpdates) && NeedsRangeUpdates(transaction)) {
+  if (!context.features.Has(feature::kRangeUpdates) && NeedsRangeUpdates(transaction)) {
     return Refuse(Outcome::kRejected);
   }
   RangeExecution execution(context, history);

@@ -48,7 +48,7 @@ struct MutationContext {
   // Older releases skip the unknown field, so a put's lease counts only once every member knows it.
   template <typename Message>
   std::uint64_t LeaseOf(const Message& put) const {
-    return features.Has(raft::feature::kHistory) ? put.lease() : 0;
+    return features.Has(feature::kHistory) ? put.lease() : 0;
   }
   // The deadline of a key that this command gives `ttl_us`, or 0 if the key does not expire.
   std::uint64_t DeadlineFor(std::uint64_t ttl_us) const {

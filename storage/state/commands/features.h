@@ -9,6 +9,31 @@
 
 namespace quorate::storage {
 
+// The version with which each meaning of a log entry began. The state machine keeps all its checks
+// for good, because joins, repairs and forced recoveries replay old entries. Other code names a
+// constant only as the argument of FeatureGate (feature_gate.h).
+namespace feature {
+inline constexpr std::uint32_t kKeyTtl = 6;
+inline constexpr std::uint32_t kSessionShares = 8;  // per-user shares, and revoking sessions
+inline constexpr std::uint32_t kGuardedWrites = 9;  // SessionRef.guard_key
+inline constexpr std::uint32_t kOpeningWrites =
+    10;                                            // a session opens together with its first write
+inline constexpr std::uint32_t kHistory = 11;      // history, range transactions and leases
+inline constexpr std::uint32_t kBoundedWork = 12;  // lease ownership, and less work for one command
+inline constexpr std::uint32_t kRangeUpdates = 13;   // increments in range transactions; kept TTLs
+inline constexpr std::uint32_t kEtcdMigration = 14;  // range grants, bcrypt and etcd's user names
+inline constexpr std::uint32_t kBackupRecords = 15;  // also the backup permission
+inline constexpr std::uint32_t kAllowances = 16;     // deferred commands, and expiry by name
+inline constexpr std::uint32_t kIdempotencyKeys = 17;
+inline constexpr std::uint32_t kGlobalPrefixes = 18;
+inline constexpr std::uint32_t kSeparateValues =
+    19;                                            // long values are stored apart from their keys
+inline constexpr std::uint32_t kMixedWrites = 20;  // carried allowances; a session's oldest write
+inline constexpr std::uint32_t kCompleteReplies = 21;  // a write can limit its result
+inline constexpr std::uint32_t kVisitPrices = 22;      // keys that are only visited cost less
+inline constexpr std::uint32_t kRangeOpenings = 22;    // an opening write with a range transaction
+}  // namespace feature
+
 // The features that every member supports, according to the last applied configuration. All nodes
 // must agree on it at each index, so it changes only when a configuration entry is executed, and is
 // restored from the stored configuration when the state opens.
@@ -19,7 +44,7 @@ class Features {
   explicit Features(const std::optional<raft::Configuration>& configuration)
       : version_(configuration ? configuration->feature_version : 0) {}
 
-  // `version` is a constant of raft::feature.
+  // `version` is a constant of storage::feature.
   bool Has(std::uint32_t version) const { return version_ >= version; }
 
  private:

@@ -14,9 +14,8 @@ class StepBudget {
  public:
   StepBudget(Features features, const WorkLimits& limits)
       : keys_(limits.step_keys),
-        bytes_(features.Has(raft::feature::kBoundedWork)
-                   ? limits.step_bytes
-                   : std::numeric_limits<std::size_t>::max()) {}
+        bytes_(features.Has(feature::kBoundedWork) ? limits.step_bytes
+                                                   : std::numeric_limits<std::size_t>::max()) {}
 
   std::size_t keys_left() const { return keys_; }
   // The record that reaches the limit is still processed, so every step makes progress.

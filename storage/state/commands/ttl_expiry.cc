@@ -44,7 +44,7 @@ Result<std::optional<RecordHead>> ReadExpiringHead(std::string_view key, const K
 void DeleteExpiredKey(std::string_view key, const RecordHead& head, Features features,
                       KeySpace& keys) {
   keys.Delete(key);
-  if (!features.Has(raft::feature::kBoundedWork)) return;
+  if (!features.Has(feature::kBoundedWork)) return;
   if (head.owner != 0) keys.DeleteRow(Sessions::AttachedRow(head.owner, key));
   if (head.lease != 0) keys.DeleteRow(lease_rows::Key(head.lease, key));
 }
@@ -53,7 +53,7 @@ void DeleteExpiredKey(std::string_view key, const RecordHead& head, Features fea
 
 std::uint64_t TtlExpiry::DeadlineFor(Features features, std::uint64_t clock_us,
                                      std::uint64_t ttl_us) {
-  if (ttl_us == 0 || !features.Has(raft::feature::kKeyTtl)) return 0;
+  if (ttl_us == 0 || !features.Has(feature::kKeyTtl)) return 0;
   return clock_us + std::min(ttl_us, wire::kMaxKeyTtlUs);
 }
 
@@ -92,7 +92,7 @@ Status TtlExpiry::ForEach(const ReadableState& state, std::uint64_t from_us,
 
 Status TtlExpiry::Expire(const wire::Expire& command, std::uint64_t clock_us, Features features,
                          StepBudget step, KeySpace& keys) {
-  if (command.keys_size() > 0 && features.Has(raft::feature::kAllowances)) {
+  if (command.keys_size() > 0 && features.Has(feature::kAllowances)) {
     std::vector<std::string> named;
     for (const wire::Expire::Key& one : command.keys()) {
       if (one.deadline_us() != 0) named.push_back(DeadlineRow(one.deadline_us(), one.key()));

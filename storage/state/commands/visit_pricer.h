@@ -14,12 +14,12 @@
 
 namespace quorate::storage {
 
-// Serves one command, and changes nothing below raft::feature::kVisitPrices. It also counts the
+// Serves one command, and changes nothing below feature::kVisitPrices. It also counts the
 // visits of a command without an allowance, from which the scheduler predicts the next ones.
 class VisitPricer {
  public:
   VisitPricer(Features features, MeteredKeys& meter, VisitBudget& budget)
-      : enabled_(features.Has(raft::feature::kVisitPrices)), meter_(meter), budget_(budget) {}
+      : enabled_(features.Has(feature::kVisitPrices)), meter_(meter), budget_(budget) {}
 
   // Returns the result of `step`, which must neither write nor keep a record for a write.
   template <typename Step>

@@ -11,6 +11,7 @@
 #include "base/progress.h"
 #include "base/situation.h"
 #include "client/common/mutex.h"
+#include "storage/state/commands/features.h"
 #include "storage/state/env/table_deletion_guard.h"
 #include "storage/state/env/table_ends.h"
 
@@ -47,8 +48,7 @@ Result<ValueSeparator> SeparatorFor(const Engine& engine, const Layer& layer) {
       changed != nullptr ? raft::Configuration::Decode(changed->stored().value_or(""))
                          : engine.Configuration();
   if (!found) return Forward(found);
-  const bool enabled =
-      found->value_or(raft::Configuration()).feature_version >= raft::feature::kSeparateValues;
+  const bool enabled = Features(*found).Has(feature::kSeparateValues);
   return ValueSeparator(*engine.db, flushed->index,
                         enabled ? engine.min_separate_bytes : kNeverSeparate);
 }

@@ -19,7 +19,7 @@ namespace quorate::storage {
 class RangeReader {
  public:
   // `state` is the state at `index`, and `history` is its status. `bounded_work` says that the
-  // cluster has raft::feature::kBoundedWork.
+  // cluster has feature::kBoundedWork.
   RangeReader(const ReadableState& state, raft::Index index, const HistoryStatus& history,
               VisitBudget& budget, bool bounded_work)
       : state_(state),

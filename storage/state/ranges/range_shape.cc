@@ -201,7 +201,6 @@ ShapeCheck ValidateBranch(const google::protobuf::RepeatedPtrField<wire::RangeOp
     for (WriteTarget& write : std::span(writes).subspan(earlier)) write.operation = &operation;
   }
   if (branch.size() < 2 || !HasDuplicateKey(std::span(writes).subspan(first))) return {};
-  // The etcd ports of releases before 0.7.0 search for the first two words.
   return tl::make_unexpected(ShapeError{
       .message = "duplicate key: a branch cannot put a key twice, or both put and delete it",
       .cause = wire::CAUSE_DUPLICATE_KEY});

@@ -40,7 +40,7 @@ inline bool UsesValues(const wire::RangeCompare& compare) {
 inline bool UsesValues(const wire::RangeRead& read) {
   return !read.count_only() && (!read.keys_only() || read.sort_by() == wire::RangeRead::VALUE);
 }
-// Whether any part needs raft::feature::kRangeUpdates.
+// Whether any part needs feature::kRangeUpdates.
 bool NeedsRangeUpdates(const wire::RangeTransaction& transaction);
 // The puts of all branches that attach their key to the session.
 std::size_t CountAttachingPuts(const wire::RangeTransaction& transaction);

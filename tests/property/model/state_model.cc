@@ -6,6 +6,7 @@
 
 #include "client/proto/limits.h"
 #include "raft/configuration.h"
+#include "storage/state/commands/features.h"
 #include "tests/property/model/range_model.h"
 
 namespace quorate::property {
@@ -473,7 +474,7 @@ void StateModel::ManageSessions(const wire::Command& command, Applied& answer) {
 }
 
 void StateModel::ChangeAccess(const wire::ChangeAccess& change, Applied& answer) {
-  access_.Change(change, feature_version_ >= raft::feature::kMixedWrites, answer);
+  access_.Change(change, feature_version_ >= storage::feature::kMixedWrites, answer);
   if (answer.outcome != Outcome::kDone || feature_version_ < kRevocationVersion) return;
   for (auto& [id, session] : sessions_) {
     for (const std::string& user : change.removed_users()) {

@@ -38,7 +38,7 @@ ExpiryAudit::ExpiryAudit(const ModelState& first, SimTime now) {
 
 ExpiryAudit::KeyLifetime ExpiryAudit::LifetimeFor(raft::Index index, std::uint64_t clock_us,
                                                   std::uint64_t ttl_us) const {
-  if (ttl_us == 0 || !ttl_enabled_) return {};
+  if (ttl_us == 0) return {};
   const auto sent = sent_.find(index);
   return {clock_us + ttl_us, sent == sent_.end() ? SimTime{0} : sent->second + Micros(ttl_us)};
 }
@@ -68,7 +68,7 @@ void ExpiryAudit::Expire(const Invariants& log, raft::Index index, std::uint64_t
       ++it;
       continue;
     }
-    if (names_enabled_ && !ExpiryCovers(command, key, lifetime.deadline_us)) {
+    if (!ExpiryCovers(command, key, lifetime.deadline_us)) {
       if (std::exchange(lifetime.passed_over, true)) {
         Violate("keys-go-when-their-time-is-up-and-only-they",
                 key + " is due, and was left out again at index " + std::to_string(index));

@@ -28,12 +28,8 @@ class ExpiryAudit {
   // A client learned that the command it sent at `sent` was executed at `index`.
   void OnAnswer(raft::Index index, SimTime sent) { sent_[index] = sent; }
 
-  // Call these three for the whole log in order, and then Check(). `clock_us` is the cluster clock
+  // Call these two for the whole log in order, and then Check(). `clock_us` is the cluster clock
   // after the entry.
-  void OnConfiguration(const raft::Configuration& configuration) {
-    ttl_enabled_ = configuration.feature_version >= 6;
-    names_enabled_ = configuration.feature_version >= 16;
-  }
   void Execute(raft::Index index, std::uint64_t clock_us, const wire::Command& command);
   void Expire(const Invariants& log, raft::Index index, std::uint64_t clock_us,
               const wire::Expire& command);
@@ -51,8 +47,6 @@ class ExpiryAudit {
 
   KeyLifetime LifetimeFor(raft::Index index, std::uint64_t clock_us, std::uint64_t ttl_us) const;
 
-  bool ttl_enabled_ = false;
-  bool names_enabled_ = false;
   std::map<raft::Index, SimTime> sent_;
   std::map<std::string, KeyLifetime, std::less<>> keys_;
   std::uint64_t expired_ = 0;

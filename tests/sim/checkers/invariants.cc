@@ -14,15 +14,6 @@ std::string NodeText(raft::NodeId node) {
   return "node " + std::to_string(node);
 }
 
-// What a release must understand that has `entry` in its log (raft::kFeatureVersion).
-std::uint32_t FeaturesFor(const raft::Entry& entry) {
-  if (entry.kind != raft::EntryKind::kConfiguration) return 1;
-  const raft::Configuration members = *raft::Configuration::Decode(entry.data.view());
-  if (members.frozen) return 5;
-  if (members.joint() || !members.learners.empty() || !members.retired.empty()) return 4;
-  return members.cluster_id != 0 ? 2 : 1;
-}
-
 }  // namespace
 
 void Violate(std::string invariant, std::string detail) {
@@ -81,17 +72,12 @@ void Invariants::CheckEntries(NodeState& node, const std::vector<raft::Entry>& e
                               raft::Term previous_term) {
   for (const raft::Entry& entry : entries) {
     CheckLogMatching(node, entry, previous_term);
-    if (FeaturesFor(entry) > node.feature_version) {
-      Violate("old-releases-understand", "entry " + Text(entry.index) +
-                                             " goes into the log of a node of release " +
-                                             Text(node.feature_version) + ", which cannot read it");
-    }
     previous_term = entry.term;
   }
 }
 
 void Invariants::OnStart(const Started& started, const storage::LogRecovery& recovery) {
-  const auto& [self, feature_version, applied, damaged] = started;
+  const auto& [self, applied, damaged] = started;
   const raft::NodeId id = self.id;
   NodeState& node = nodes_[id];
   const auto contradiction = node.record.Contradiction(recovery);
@@ -121,7 +107,6 @@ void Invariants::OnStart(const Started& started, const storage::LogRecovery& rec
                                            ", which is not committed");
   }
   node.record.Restart(recovery, applied.index);
-  node.feature_version = feature_version;
   node.uuid = self.uuid;
   node.boot_id = self.boot_id;
   node.commit = node.applied = applied.index;
@@ -329,14 +314,6 @@ void Invariants::CheckLeases(SimTime now) const {
 void Invariants::OnSend(SimTime now, const raft::Raft& core, const raft::Message& message) {
   if (message.to == raft::kNoNode || message.to >= nodes_.size() || message.to == message.from) {
     Violate("messages-have-a-recipient", NodeText(message.from) + " sends to " + Text(message.to));
-  }
-  const bool poll = std::holds_alternative<raft::Poll>(message.body) ||
-                    std::holds_alternative<raft::PollReply>(message.body);
-  // The feature version of a node that has not started is 0.
-  const std::uint32_t version = nodes_[message.to].feature_version;
-  if (poll && version != 0 && version < raft::feature::kPolls) {
-    Violate("messages-are-understood", NodeText(message.from) + " polls " + NodeText(message.to) +
-                                           ", which has feature version " + Text(version));
   }
   NodeState& node = nodes_[message.from];
   node.record.Settle(now);

@@ -49,7 +49,6 @@ class Invariants {
   // A process starts on what its log recovered.
   struct Started {
     raft::Self self;
-    std::uint32_t feature_version = 0;
     raft::Position applied;  // by its state machine
     bool damaged = false;    // that was: it is an empty one
   };
@@ -108,7 +107,6 @@ class Invariants {
     DurableRecord record;
     raft::Uuid uuid;
     std::uint64_t boot_id = 0;
-    std::uint32_t feature_version = 0;
     bool wiped = false;
     bool rolled_back = false;
     bool lost_disk = false;  // once; what it acknowledged before may still be counted

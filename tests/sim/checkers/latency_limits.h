@@ -19,7 +19,7 @@ struct LatencyLimits {
   SimTime heartbeat{0};
   std::vector<raft::NodeId> voters;
   raft::NodeId leader = raft::kNoNode;
-  bool polls = false;   // every member understands polls
+  bool polls = false;   // nodes may poll the voters
   bool leases = false;  // the leader serves reads under its lease
   bool writes = false;  // clients are writing
 

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/proto/limits.h"
+#include "storage/state/commands/features.h"
 #include "storage/state/history/read_history.h"
 #include "tests/sim/state/model_keys.h"
 
@@ -87,7 +88,7 @@ void PastStates::Execute(const AppliedEntry& step, const wire::Command& command,
   const wire::ChangeHistory& change = command.change_history();
   if (change.has_enable()) {
     const bool is_new =
-        first_version_ >= raft::feature::kEtcdMigration && !had_keys_ && settings.floor == 0;
+        first_version_ >= storage::feature::kEtcdMigration && !had_keys_ && settings.floor == 0;
     if (!settings.prefix) {
       settings = {change.enable(), is_new ? 1 : index, wire::kDefaultHistoryRetentionUs};
     }

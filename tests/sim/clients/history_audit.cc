@@ -113,11 +113,7 @@ void HistoryAudit::OnApply(const AppliedEntry& step) {
     const bool parsed = command.ParseFromString(std::string(step.entry.data.view()));
     QUORATE_ASSERT(parsed, "simulated clients send valid commands");
   }
-  const bool supported = step.state.configuration &&
-                         step.state.configuration->feature_version >= raft::feature::kHistory;
-  if (supported && command.has_range_transaction()) {
-    CheckTransaction(step, command.range_transaction());
-  }
+  if (command.has_range_transaction()) CheckTransaction(step, command.range_transaction());
   leases_.Add(step, command, past_.RecordsAt(index - 1));
   past_.Add(log, step, command);
 }

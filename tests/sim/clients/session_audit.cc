@@ -53,9 +53,6 @@ void SessionAudit::Check(const Invariants& log, const ModelState& state) {
 void SessionAudit::CheckAnswers(const Invariants& log) {
   for (raft::Index index = log.start() + 1; index <= log.committed(); ++index) {
     const raft::Entry& entry = log.EntryAt(index);
-    if (entry.kind == raft::EntryKind::kConfiguration) {
-      expiry_.OnConfiguration(*raft::Configuration::Decode(entry.data.view()));
-    }
     wire::Command command;
     if (entry.kind != raft::EntryKind::kCommand) continue;
     const std::string_view data = entry.data.view();

@@ -46,29 +46,13 @@ void Operator::ScheduleNextChange() {
   const SimTime mean = rejected_.empty() ? env_.plan.change_mean : env_.plan.raft.election / 4;
   env_.events.After(random_.Interval(mean), [this] {
     if (finished_) return;
-    const std::uint64_t choice = random_.Below(10);
-    if (choice == 0) {
-      TransferLeadership();
-    } else if (choice == 1) {
-      Upgrade(*nodes_[AnyNode()]);
-    } else {
-      Change();
-    }
+    random_.Chance(0.1) ? TransferLeadership() : Change();
     ScheduleNextChange();
   });
 }
 
 void Operator::Finish() {
   finished_ = true;
-  for (std::size_t id = 1; id < nodes_.size(); ++id) Upgrade(*nodes_[id]);
-}
-
-void Operator::Upgrade(Node& node) {
-  if (node.feature_version() == raft::kFeatureVersion) return;
-  node.Upgrade();
-  if (node.down()) return;
-  node.Kill();
-  env_.on_ended(node.id());
 }
 
 Node* Operator::AnyLeader() {
@@ -156,20 +140,14 @@ void Operator::Change() {
     env_.trace.Event(env_.events.now(), leader->id(), "change", {changed.index()},
                      [&] { return ToString(attempt->changes) + ": " + ToString(changed); });
     const auto* index = std::get_if<raft::Index>(&changed);
-    if (index == nullptr)
-      return OnRejected(attempt->changes, std::get<raft::ChangeRejection>(changed));
+    if (index == nullptr) {
+      rejected_ = attempt->changes;
+      return;
+    }
     ++changes_;
     env_.invariants.roll().OnProposed({*index, leader->core().term()}, attempt->next);
   };
   leader->ChangeMembers(choose, note);
-}
-
-void Operator::OnRejected(const std::vector<raft::MemberChange>& changes,
-                          const raft::ChangeRejection& rejection) {
-  rejected_ = changes;
-  const bool old =
-      rejection.error == raft::ChangeError::kTooOld && rejection.member != raft::kNoNode;
-  if (old && random_.Chance(0.3)) Upgrade(*nodes_[rejection.member]);
 }
 
 std::vector<raft::MemberChange> Operator::Choose(const raft::Configuration& now) {

@@ -17,8 +17,7 @@ class Operator {
       : env_(environment), nodes_(nodes), losses_(losses), random_(random) {}
 
   void Start();
-  // Stops making changes and upgrades all remaining nodes. Machines that the cluster is waiting for
-  // still join.
+  // Stops making changes. Machines that the cluster is waiting for still join.
   void Finish();
   // The number of changes that a leader has accepted.
   std::uint64_t changes() const { return changes_; }
@@ -28,10 +27,7 @@ class Operator {
   void PollMachines();
   void NotifyRemovedMembers();
   void Change();
-  void OnRejected(const std::vector<raft::MemberChange>& changes,
-                  const raft::ChangeRejection& rejection);
   void TransferLeadership();
-  void Upgrade(Node& node);
   raft::NodeId AnyNode() { return 1 + random_.Below(nodes_.size() - 1); }
   // A random node that considers itself the leader, or null.
   Node* AnyLeader();

@@ -40,7 +40,7 @@ Node::Node(const Environment& environment, raft::NodeId id, Random random)
       files_(disk_, NodeSubject, [this](const std::string& point) { Pass(point); }),
       state_files_(disk_, StateSubject, [this](const std::string& point) { Pass(point); }),
       vacant_(static_cast<int>(id) > env_.plan.nodes),
-      feature_version_(env_.plan.FirstFeatureVersion(id)) {
+      feature_version_(env_.plan.first_feature_version) {
   if (env_.plan.world_control == WorldControl::kLyingDisk) disk_.BreakSyncs();
 }
 

@@ -139,9 +139,8 @@ class Node : private server::Host {
   void Vacate();
   // Of a vacant one: it starts, with an empty directory that is made to join the cluster.
   void Join();
-  // From its next start on it runs the present release.
+  // From its next start on, it no longer keeps the cluster at Plan::first_feature_version.
   void Upgrade() { feature_version_ = raft::kFeatureVersion; }
-  std::uint32_t feature_version() const { return feature_version_; }
   // On a new disk, whatever became of the old one; of a node that is down.
   void Restore(std::shared_ptr<const ModelState> backup);
   // An image of the disk as it is, of a machine that runs or not. Calling what is returned, while
@@ -164,7 +163,6 @@ class Node : private server::Host {
   // told why, and must not take part any more.
   bool Admits(Node& peer);
   // Models the handshake between followers, which exchange no message before their first poll.
-  void LearnFeatures(const Node& peer);
   void Denounced(const std::string& why);
   void Deliver(raft::Message message);
   void DeliverSnapshot(raft::NodeId from, server::SnapshotMessage message);
@@ -273,7 +271,7 @@ class Node : private server::Host {
   bool removed_ = false;      // and so does its directory
   bool vacant_ = false;
   bool joins_ = false;             // its directory was made to join the cluster, not to found it
-  std::uint32_t feature_version_;  // of its release
+  std::uint32_t feature_version_;  // the highest that it offers
   raft::Uuid uuid_;
   std::shared_ptr<const ModelState> backup_;  // that first boots begin with; null: none
 

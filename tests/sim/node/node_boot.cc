@@ -139,7 +139,6 @@ void Node::FinishBoot(storage::RecoveredNode recovered) {
   const std::uint64_t boot_id = evidence_.boot_history.boot_ids.back();
   const storage::LogRecovery& recovery = recovered.log.recovery;
   env_.invariants.OnStart({.self = {id_, uuid_, boot_id},
-                           .feature_version = feature_version_,
                            .applied = recovered.state->applied(),
                            .damaged = std::exchange(database_damaged_, false)},
                           recovery);
@@ -155,7 +154,8 @@ void Node::FinishBoot(storage::RecoveredNode recovered) {
                                    [this] { return replica_->state().flushed().index; });
   server::ReplicaOptions options = env_.plan.replica;
   options.raft = env_.plan.raft;
-  options.raft.feature_version = feature_version_;
+  options.raft.feature_hold = feature_version_;
+  options.raft.min_feature_version = std::min(feature_version_, raft::kMinFeatureVersion);
   options.snapshots.leave_free_bytes = env_.plan.segment_bytes;
   replica_ = std::make_unique<server::Replica>(
       options, raft::Self{id_, uuid_, boot_id},

@@ -40,7 +40,6 @@ void Node::Join() {
   Note("joins");
   vacant_ = false;
   joins_ = true;
-  Upgrade();  // older releases cannot join
   Start();
 }
 
@@ -81,12 +80,8 @@ bool Node::Admits(Node& peer) {
         },
         [] {});
   }
-  replica_->OnPeerFeatures(peer.id_, peer.feature_version_);
+  replica_->OnPeerFeatures(peer.id_, raft::kFeatureVersion, peer.feature_version_);
   return true;
-}
-
-void Node::LearnFeatures(const Node& peer) {
-  if (up() && peer.up()) replica_->OnPeerFeatures(peer.id_, peer.feature_version_);
 }
 
 void Node::OnPeerLostEntries(raft::NodeId peer) {

@@ -15,6 +15,8 @@ constexpr std::array kControls = {
                 InjectedBug::kAckBeforeSync, WorldControl::kNone, Profile::kGeneral, 20},
     ControlCase{"vote-not-persisted", "a vote is sent before it is durable",
                 InjectedBug::kVoteNotPersisted, WorldControl::kNone, Profile::kGeneral, 20},
+    ControlCase{"old-version-kept", "a leader proposes commands below the minimum feature version",
+                InjectedBug::kOldVersionKept, WorldControl::kNone, Profile::kGeneral, 20},
     ControlCase{"read-before-noop",
                 "a leader serves reads before an entry of its term has committed",
                 InjectedBug::kReadBeforeNoop, WorldControl::kNone, Profile::kLeaderChanges, 100},
@@ -109,8 +111,6 @@ constexpr std::array kControls = {
                 Script::kRejoinedBesideOldMember},
     ControlCase{"poll-other-process", "answers to the polls of an earlier process count",
                 InjectedBug::kPollOtherProcess, WorldControl::kNone, Profile::kLeaderChanges, 200},
-    ControlCase{"poll-older-member", "members of an older release are polled",
-                InjectedBug::kPollOlderMember, WorldControl::kNone, Profile::kLeaderChanges, 20},
     ControlCase{"poll-never-useful", "distant nodes wait for the leader instead of polling",
                 InjectedBug::kPollNeverUseful, WorldControl::kNone, Profile::kRegions, 20},
     ControlCase{"late-answer-forgotten", "only the last attempt of a forwarded read is answered",
@@ -259,7 +259,6 @@ void FavourPolls(InjectedBug bug, Plan& plan) {
   };
   plan.raft.polling = raft::Polling::kAlways;
   plan.clients.weak_share = 0;
-  if (bug == InjectedBug::kPollOlderMember) plan.older_nodes = 1;
   if (bug == InjectedBug::kPollOtherProcess) {
     // Answers outlive short processes, which all number their polls from 1.
     plan.network.ordered_lanes = false;
@@ -307,6 +306,7 @@ Plan MakePlan(std::uint64_t seed, const ControlCase& control) {
   if (control.control == InjectedBug::kFoundByMajority) favour(Fault::kWipePair);
   if (control.control == InjectedBug::kIndexesAgain) favour(Fault::kRestore);
   if (control.control == InjectedBug::kNoFloorAfterRestore) favour(Fault::kRestore);
+  if (control.control == InjectedBug::kOldVersionKept) plan.first_feature_version = 1;
   if (control.control == InjectedBug::kHastyElection) plan.slow_election = true;
   if (control.world_control == WorldControl::kWildClocks) plan.drift_ppm_max = 200'000;
   if (control.profile == Profile::kLeases) FavourMistake(control, plan);

@@ -218,9 +218,6 @@ void FavourMembers(Plan& plan, Random& random) {
   plan.newcomers = static_cast<int>(random.Between(1, 3));
   plan.change_mean = random.Between(plan.raft.election / 2, plan.raft.election * 4);
   plan.duration += Seconds(5);
-  if (random.Chance(0.25)) {
-    plan.feature_version = static_cast<std::uint32_t>(random.Between(1, raft::kFeatureVersion - 1));
-  }
   Weight(plan.faults, Fault::kWipe) = random.Chance(0.5) ? 4 : 0;
   Weight(plan.faults, Fault::kBitRot) = random.Chance(0.3) ? 4 : 0;
   if (random.Chance(0.3)) CutAtOnce(plan);
@@ -291,17 +288,11 @@ void FavourPastReads(Plan& plan, Random& random) {
   if (random.Chance(0.5)) CutAtOnce(plan);
 }
 
-// At least one of the founders is older.
-void MixReleases(Plan& plan, Random& random) {
-  plan.older_nodes = 1 + random.Below((std::uint64_t{1} << plan.nodes) - 1);
-}
-
 // Default options, steady links and quick disks, so that latencies depend on the protocol alone.
 // Half of the runs begin with faults.
 void FavourRegions(Plan& plan, Random& random) {
   plan.learners = static_cast<int>(random.Between(0, 2));
   plan.nodes = (random.Chance(0.5) ? 3 : 5) + plan.learners;
-  if (random.Chance(0.25)) MixReleases(plan, random);
   plan.raft = {.lease_reads = plan.raft.lease_reads};
   plan.network = {.delay_max = SimTime{200},
                   .ordered_lanes = true,
@@ -362,11 +353,6 @@ void FitTimeouts(Plan& plan) {
 }
 
 }  // namespace
-
-std::uint32_t Plan::FirstFeatureVersion(raft::NodeId id) const {
-  const bool older = (older_nodes >> (id - 1) & 1) != 0;
-  return older ? std::min(feature_version, raft::feature::kPolls - 1) : feature_version;
-}
 
 void LetDieAt(std::size_t number, Plan& plan) {
   const auto points = AllCrashPoints();
@@ -493,7 +479,10 @@ Plan MakePlan(std::uint64_t seed, Profile profile) {
   Plan plan = MakeBasePlan(seed, profile);
   if (profile == Profile::kRegions || profile == Profile::kScripts) return plan;
   Random random(Mix(seed ^ 0x2e6104ULL));
-  if (random.Chance(0.15)) MixReleases(plan, random);
+  if (random.Chance(0.25)) {
+    plan.first_feature_version =
+        static_cast<std::uint32_t>(random.Between(1, raft::kFeatureVersion - 1));
+  }
   // An election takes two round trips.
   if (plan.raft.election >= Millis(350) && random.Chance(0.3)) {
     plan.network.regions = ChooseRegions(plan.nodes + plan.newcomers, random);
@@ -535,10 +524,12 @@ std::string Describe(const Plan& plan) {
         << plan.history.retention.count() / 1000 << "ms";
   }
   if (plan.learners > 0) out << "; learners=" << plan.learners;
-  if (plan.older_nodes != 0) out << "; older-nodes=0x" << std::hex << plan.older_nodes << std::dec;
+  if (plan.first_feature_version < raft::kFeatureVersion) {
+    out << "; first feature version " << plan.first_feature_version;
+  }
   if (plan.newcomers > 0) {
     out << "; newcomers=" << plan.newcomers << " a change every " << plan.change_mean.count() / 1000
-        << "ms, first release " << plan.feature_version;
+        << "ms";
   }
   if (plan.crashes.limit > 0) {
     out << "; dies '" << plan.crashes.points[0] << "', '" << plan.crashes.points[1]

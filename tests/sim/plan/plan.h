@@ -176,10 +176,8 @@ struct Plan {
   // Once all is healed a node that was away comes back while clients write, and snapshots take
   // longer than the log reaches back.
   bool slow_fetch = false;
-  // Of the release that all nodes begin with; they are upgraded one by one.
-  std::uint32_t feature_version = raft::kFeatureVersion;
-  // One bit for each node, from bit 0, that begins with the last release without polls.
-  std::uint64_t older_nodes = 0;
+  // The cluster is bootstrapped at this version, and is upgraded before clients and faults begin.
+  std::uint32_t first_feature_version = raft::kFeatureVersion;
   SimTime change_mean{500'000};  // between changes of members
   Script script = Script::kNone;
   NetworkPlan network;
@@ -190,8 +188,6 @@ struct Plan {
   CrashPlan crashes;
   raft::InjectedBug bug = raft::InjectedBug::kNone;
   WorldControl world_control = WorldControl::kNone;
-
-  std::uint32_t FirstFeatureVersion(raft::NodeId id) const;
 };
 
 // The profile of an ordinary seed: mostly kGeneral.

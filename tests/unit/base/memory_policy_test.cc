@@ -169,8 +169,6 @@ TEST(MemoryPolicy, SingleUses) {
       {Used(60, 1), kSettled, {kGuessedReply}, kNo},
       {{.limit = 256 * kMiB}, kSettled, {kResultBurst}, kYes},
       {{.limit = 255 * kMiB}, kSettled, {kResultBurst}, kNo},
-      {Used(95), kSettled, {kUnboundedResult, kMiB}, kYes},
-      {Used(96), kSettled, {kUnboundedResult, 1}, kNo},
       {Used(95), kSettled, {kOverhead, kMiB}, kYes},
       {Used(95, 1), kSettled, {kOverhead, kMiB}, kNo},
       {Used(96), kSettled, {kScrape}, kYes},

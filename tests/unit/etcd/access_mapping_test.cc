@@ -8,7 +8,6 @@
 #include "client/types/access.h"
 #include "src/etcd_access/bcrypt.h"
 #include "src/etcd_access/policy.h"
-#include "src/server/protocol/required_feature.h"
 #include "storage/state/access/access_control.h"
 
 namespace quorate::etcd_access::access_mapping_test {
@@ -71,23 +70,6 @@ TEST(AccessMapping, OnlyAdministratorsBecomeRoot) {
   const Policy policy = ToEtcd(Stored(change), "");
   EXPECT_EQ(policy.users.at(0).roles, (std::vector<std::string>{"ops", "root"}));
   EXPECT_TRUE(policy.users.at(1).roles.empty());
-}
-
-TEST(AccessMapping, NewPartsWaitForAllMembers) {
-  const auto version = [](const User& user, const Role& role) {
-    wire::Command command;
-    *command.mutable_change_access() = internal::ToWire({.users = {user}, .roles = {role}});
-    return server::RequiredFeatureOf(command).version;
-  };
-  EXPECT_EQ(version({"u"}, {"r"}), 7U);
-  for (const User& user :
-       {User{"a b"}, User{"u", {"a:b"}}, User{.name = "u", .bcrypt_hash = kHash}}) {
-    EXPECT_EQ(version(user, {"r"}), 14U);
-  }
-  for (const Role& role : {Role{"a:b"}, ImplicitRootRole(), Role{.name = "r", .joins_grants = true},
-                           Role{.name = "r", .ranges = {RangeGrant{"k"}}}}) {
-    EXPECT_EQ(version({"u"}, role), 14U);
-  }
 }
 
 TEST(AccessMapping, Names) {

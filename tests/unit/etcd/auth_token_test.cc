@@ -35,7 +35,6 @@ struct Holder {
       : credentials(ca.Issue(name, identity)) {
     node.token_ttl = 1h;
     node.credentials = [this] { return credentials; };
-    node.signs_tokens = [this] { return upgraded; };
   }
   std::string Issue(const std::string& user = "anna", const std::string& key = "key") {
     return tokens.Issue(user, key, tls::Now()).value_or("");
@@ -47,7 +46,6 @@ struct Holder {
   }
 
   std::shared_ptr<const tls::Credentials> credentials;
-  bool upgraded = true;
   boost::asio::io_context loop;
   Node node{.loop = loop, .term = {}, .client_options = {}};
   TokenAuthority tokens{node};
@@ -93,7 +91,6 @@ TEST_F(AuthToken, IsInvalidAfterAnyChange) {
 }
 
 TEST_F(AuthToken, TheKeyOfTheMacDoesNotSuffice) {
-  verifier_.tokens.OnCaughtUp();
   const std::string token = issuer_.Issue();
   const TokenClaims real = ParseToken(token).value_or(TokenClaims{});
   ASSERT_TRUE(verifier_.Accepts(FormatToken(real, "key")));
@@ -125,15 +122,11 @@ TEST_F(AuthToken, OutlastsARenewalButNotARevocation) {
   EXPECT_TRUE(verifier_.Accepts(issuer_.Issue()));
 }
 
-TEST_F(AuthToken, IsUnsignedOnlyDuringAnUpgrade) {
-  verifier_.upgraded = false;
-  EXPECT_TRUE(verifier_.Accepts(issuer_.Issue()));
-  const std::string token = verifier_.Issue("an.na");
+TEST_F(AuthToken, IsUnsignedOnlyWithoutTls) {
+  issuer_.credentials = nullptr;
+  const std::string token = issuer_.Issue("an.na");
   EXPECT_TRUE(token.starts_with("an.na."));
-  EXPECT_FALSE(verifier_.Accepts(token));
-  verifier_.tokens.OnCaughtUp();
-  EXPECT_TRUE(verifier_.Accepts(token));
-  verifier_.upgraded = true;
+  EXPECT_TRUE(issuer_.Accepts(token));
   EXPECT_FALSE(verifier_.Accepts(token));
 }
 

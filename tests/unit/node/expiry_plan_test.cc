@@ -14,29 +14,24 @@ using server::HeldRenewal;
 constexpr std::uint64_t kDeadline = 10 * kSecond;  // of everything
 
 HeldRenewal OfKey(const std::string& key, std::uint64_t received_us = kDeadline) {
-  return {{.queued = true, .keys = {Fnv1a64(key)}}, received_us};
+  return {{.keys = {Fnv1a64(key)}}, received_us};
 }
 
 HeldRenewal OfLease(std::uint64_t id, std::uint64_t received_us = kDeadline,
                     const std::string& user = "a") {
-  return {{.user = user, .queued = true, .lease = id}, received_us};
+  return {{.user = user, .lease = id}, received_us};
 }
 
 HeldRenewal OfSession(std::uint64_t id, std::uint64_t received_us = kDeadline,
                       const std::string& user = "a") {
-  return {{.user = user, .queued = true, .session = id}, received_us};
-}
-
-HeldRenewal InLog(HeldRenewal held) {
-  held.renewal.queued = false;
-  return held;
+  return {{.user = user, .session = id}, received_us};
 }
 
 class ExpiryPlanTest : public RangeCommandTest {
  protected:
   void SetUp() override {
     RangeCommandTest::SetUp();
-    SetFeatureVersion(raft::feature::kAllowances);
+    SetFeatureVersion(raft::kFeatureVersion);
   }
 
   void AddKey(const std::string& key, const std::string& value = "") {
@@ -80,18 +75,17 @@ class ExpiryPlanTest : public RangeCommandTest {
 
 TEST_F(ExpiryPlanTest, OnlyATimelyRenewalSparesAKey) {
   for (const char* key : {"a", "b", "late", "none"}) AddKey(key);
-  EXPECT_EQ(Round({OfKey("a", kDeadline + 1), OfKey("a"), InLog(OfKey("b")),
-                   OfKey("late", kDeadline + 1)}),
-            (Names{"a", "b"}));
+  EXPECT_EQ(
+      Round({OfKey("a", kDeadline + 1), OfKey("a"), OfKey("b"), OfKey("late", kDeadline + 1)}),
+      (Names{"a", "b"}));
   EXPECT_EQ(Round({}), Names()) << "the renewals have failed";
 }
 
 TEST_F(ExpiryPlanTest, OnlyATimelyAndPermittedRenewalSparesALease) {
   Must(AccessOnCommand());
   for (std::uint64_t id = 1; id <= 6; ++id) AddLease(id, "a" + std::to_string(id));
-  EXPECT_EQ(Round({OfLease(1, 0, "b"), InLog(OfLease(1)), OfLease(2, 0, "both"),
-                   OfLease(3, kDeadline + 1), OfLease(3, 0, "b"), OfLease(4, 0, "b"),
-                   OfLease(5, 0, "reader")}),
+  EXPECT_EQ(Round({OfLease(1, 0, "b"), OfLease(1), OfLease(2, 0, "both"), OfLease(3, kDeadline + 1),
+                   OfLease(3, 0, "b"), OfLease(4, 0, "b"), OfLease(5, 0, "reader")}),
             (Names{"a1", "a2"}));
   EXPECT_EQ(Round({}), Names());
 }
@@ -165,36 +159,6 @@ TEST_F(ExpiryPlanTest, AStepStopsAtItsShareOfTheBytes) {
   plan.commands.at(0).mutable_expire()->set_max_bytes(150);
   Execute(plan, kDeadline);
   EXPECT_EQ(AllKeys(), Names{"c"});
-}
-
-TEST_F(ExpiryPlanTest, FeatureVersion15NamesNothingAndWaitsForQueuedRenewals) {
-  SetFeatureVersion(15);
-  AddKey("k");
-  AddLease(1, "l");
-  const std::uint64_t session = AddSession("s");
-  for (const wire::Command& command : server::PlanExpiry(*db_, kDeadline, {}, guard_).commands) {
-    EXPECT_EQ(command.expire().ByteSizeLong() + command.expire_leases().ByteSizeLong(), 0U);
-  }
-  EXPECT_EQ(Round({OfKey("k"), OfLease(1), OfSession(session)}), (Names{"k", "l", "s"}));
-  EXPECT_EQ(Round({OfKey("k", kDeadline + 1), OfLease(1, kDeadline + 1)}), Names());
-}
-
-// Once the renewals in the log are applied, a command without names reaches the items after them.
-TEST_F(ExpiryPlanTest, FeatureVersion15SeesAQueuedRenewalBehindThoseInTheLog) {
-  SetFeatureVersion(15);
-  AddKeysAndLeases(1'001);
-  std::vector held = {OfKey(Numbered(1'001)), OfLease(1'001)};
-  for (std::uint64_t id = 1; id <= 1'000; ++id)
-    held.insert(held.end(), {InLog(OfKey(Numbered(id))), InLog(OfLease(id))});
-  const server::ExpiryPlan plan = server::PlanExpiry(*db_, kDeadline, held, guard_);
-  for (std::uint64_t id = 1; id <= 1'000; ++id) {
-    wire::Command keep;
-    keep.mutable_keep_lease()->set_id(id);
-    Must(At(kDeadline, keep));
-    AddKey(Numbered(id));
-  }
-  Execute(plan, kDeadline);
-  ExpectKeysAndLeases(1'001);
 }
 
 }  // namespace

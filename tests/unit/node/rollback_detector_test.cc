@@ -81,7 +81,7 @@ TEST_F(RollbackDetectorTest, SurvivesEncodeAndDecode) {
   EXPECT_TRUE(read->ValidateBootHistory({5, 6}, StartCopy(copy, 3))) << "another directory";
 }
 
-TEST_F(RollbackDetectorTest, AcceptsReleasesThatDoNotCountStarts) {
+TEST_F(RollbackDetectorTest, AcceptsAStartThatAFullDiskLeftUncounted) {
   detector_.Remember(kDirectory, Start(1));
   EXPECT_TRUE(detector_.ValidateBootHistory(kDirectory, {0, {9}}));
 }
@@ -95,11 +95,11 @@ TEST_F(RollbackDetectorTest, RejectsOnlyTheProcessThatLostEntries) {
       << "its latest state was brought back";
 }
 
-TEST_F(RollbackDetectorTest, ARebuildIsRememberedOverLaterStarts) {
-  EXPECT_TRUE(detector_.MarkOldRelease(kDirectory, Start(1)));
-  EXPECT_TRUE(detector_.NeedsRebuild(kDirectory, Start(2)));
-  ASSERT_TRUE(storage::RecordBoot(files_, "data", 3, /*rebuilds=*/true));
-  EXPECT_FALSE(detector_.NeedsRebuild(kDirectory, Start(4)));
+TEST_F(RollbackDetectorTest, IgnoresTheLinesThatEarlierReleasesAdded) {
+  detector_.Remember(kDirectory, Start(1));
+  const auto read = RollbackDetector::Decode(detector_.Encode() + "old 5 6 3\nconfirmable 5 6\n");
+  ASSERT_TRUE(read);
+  EXPECT_EQ(read->Encode(), detector_.Encode());
 }
 
 TEST(SteadyClockTest, NeverGoesBack) {

@@ -218,7 +218,7 @@ struct DistantPair : Pair {
     world.filter = [this](raft::NodeId, raft::NodeId, SnapshotMessage& message) {
       auto* reply = std::get_if<SnapshotReply>(&message);
       if (reply == nullptr) return true;
-      if (old_sender) reply->window = 0;
+      if (senders_window != 0) reply->window = senders_window;
       most_in_flight = std::max(most_in_flight, target.requests[1].size() - replies++);
       most_bytes_in_flight = std::max(most_bytes_in_flight, BytesAsked(target.requests[1]) - bytes);
       if (reply->file != kManifestFile) bytes += reply->data.size();
@@ -227,7 +227,7 @@ struct DistantPair : Pair {
     OfferFrom(1, target, Keep({{"000001.sst", std::string(kBytes, 'x')}}));
   }
 
-  bool old_sender = false;
+  std::uint64_t senders_window = 0;  // 0: the real one
   raft::Time broken_until{0};
   std::size_t replies = 0;
   std::uint64_t bytes = 0;
@@ -244,9 +244,9 @@ TEST(SnapshotTransfer, ALongLinkReachesTheRate) {
   }
 }
 
-TEST(SnapshotTransfer, AnOldSenderGetsNoMoreRequestsThanItAccepts) {
+TEST(SnapshotTransfer, ASenderGetsNoMoreRequestsThanItAccepts) {
   DistantPair pair(milliseconds(140));
-  pair.old_sender = true;
+  pair.senders_window = 8;
   ASSERT_TRUE(pair.Arrives());
   EXPECT_EQ(pair.most_in_flight, 8U);
 }

@@ -371,6 +371,7 @@ TEST_F(ServerCluster, StrangersAtThePeerPortAreToldWhy) {
   hello.set_to(1);
   hello.set_uuid_high(1);
   hello.set_uuid_low(2);
+  hello.set_feature_version(raft::kFeatureVersion);
   // The leader puts the members' directories on record soon after its election, not with it.
   const auto give_up = std::chrono::steady_clock::now() + std::chrono::seconds(60);
   while (Introduce(port, hello).refusal() != peer::REPLACED) {

@@ -1,5 +1,4 @@
 // Commands over the wire: what each answers, the limits that each names, sessions and their end.
-#include "src/server/protocol/required_feature.h"
 #include "src/server/protocol/operations.h"
 #include "tests/unit/server/server_test_util.h"
 
@@ -10,7 +9,6 @@ class ServerCommands : public ::testing::Test {
  protected:
   void SetUp() override {
     nodes_ = ClusterOptions(1, directory_.path());
-    nodes_[0].replica.raft.feature_hold = feature_hold_;
     ScaleDefaultDeadline(nodes_[0]);
     server_ = std::make_unique<TestServer>(nodes_[0]);
     ASSERT_EQ(server_->error(), "");
@@ -65,18 +63,6 @@ class ServerCommands : public ::testing::Test {
     return command;
   }
   bool Exists(const std::string& key) { return client_->Get(key).found(); }
-  bool WaitForStatus(bool (*condition)(const wire::NodeStatus&)) {
-    for (int i = 0; i < 3000; ++i) {
-      std::string body;
-      client_->Call(wire::FrameType::kStatus, wire::RequestHeader(), {}, &body);
-      wire::NodeStatus status;
-      if (status.ParseFromString(body) && condition(status)) return true;
-      std::this_thread::sleep_for(milliseconds(10));
-    }
-    return false;
-  }
-
-  std::uint32_t feature_hold_ = 0;
   TempDir directory_;
   std::vector<ServerOptions> nodes_;
   std::unique_ptr<TestServer> server_;
@@ -132,15 +118,12 @@ TEST_F(ServerCommands, RefusalsHaveTheirNumbers) {
   EXPECT_EQ(CodeOf(reads), wire::TOO_LARGE);
 }
 
-TEST_F(ServerCommands, NumbersAreComparedOnceEveryMemberCan) {
+TEST_F(ServerCommands, NumbersAreCompared) {
   wire::Command command;
   wire::Compare& compare = *command.mutable_transaction()->add_compare();
   compare.set_key("n");
-  compare.set_value("9");
-  EXPECT_EQ(RequiredFeatureOf(command).version, 0U);
   compare.set_number(9);
   compare.set_relation(wire::Compare::GREATER);
-  EXPECT_EQ(RequiredFeatureOf(command).version, 4U);
   Write(Put("n", "10"));
   EXPECT_EQ(CodeOf(command), wire::OK);
   EXPECT_TRUE(result_.succeeded());
@@ -419,44 +402,6 @@ TEST_F(ServerCommands, WritesWaitWhileLongRepliesAreUnread) {
     const auto reply = lazy.Receive();
     ASSERT_TRUE(reply && reply->type == wire::FrameType::kWrite) << "the connection stays open";
   }
-}
-
-// These writes are never deferred, so they all enter the log before the first reply.
-class ServerCommandsWithoutAllowances : public ServerCommands {
- protected:
-  ServerCommandsWithoutAllowances() { feature_hold_ = raft::feature::kAllowances - 1; }
-};
-
-// What was done cannot be denied, and the memory for answers has a limit.
-TEST_F(ServerCommandsWithoutAllowances, WhoLetsLongAnswersPileUpIsCutOff) {
-  Write(Put("big", std::string(900'000, 'x')));
-  wire::Command get;
-  get.mutable_transaction()->add_then()->set_get("big");
-  RawClient lazy(nodes_[0].client_address.port);
-  lazy.Hello();
-  constexpr int kSent = 100;
-  std::string frames;  // at once, so that all are taken up before one is answered
-  for (std::uint64_t i = 1; i <= kSent; ++i) {
-    wire::AppendFrame(frames, wire::FrameType::kWrite, 0, i, wire::RequestHeader(),
-                      get.SerializeAsString());
-  }
-  ASSERT_TRUE(lazy.SendBytes(frames));
-  // The node discards unread replies 2 s after it disconnects a client. A strong read would wait
-  // for all the transactions, which can take longer than that.
-  ASSERT_TRUE(WaitForStatus([](const auto& node) { return node.connections() == 1; }));
-  EXPECT_TRUE(client_->Get("big", nullptr, /*strong=*/false).found()) << "others are served";
-  int answers = 0;
-  wire::Error last;
-  while (const auto answer = lazy.Receive()) {
-    ++answers;
-    if (answer->type == wire::FrameType::kHello) last = answer->Header<wire::HelloReply>().error();
-  }
-  EXPECT_LT(answers, kSent);
-  EXPECT_GT(answers, 10);
-  EXPECT_EQ(last.code(), wire::OVERLOADED);
-  ASSERT_TRUE(
-      WaitForStatus([](const auto& node) { return node.applied() == node.commit(); }));
-  EXPECT_TRUE(Exists("big"));
 }
 
 }  // namespace

@@ -298,7 +298,6 @@ std::vector<raft::MessageBody> EveryKindOfMessage() {
           raft::HeartbeatReply{6, clock, /*full=*/true},
           raft::AppendReply{true, 5, 4, 0, {}, 9, clock, false, 0, raft::Duration(500'000)},
           raft::HeartbeatReply{6, clock, false, 0, raft::Duration(500'000)},
-          raft::ReadIndexRequest{77, /*lease=*/true},
           raft::ReadIndexReply{77, true, 12, /*lease=*/true},
           raft::SnapshotOffer{0xfeedfacecafebeef, {100, 11}},
           raft::ReadIndexRequest{77},
@@ -334,6 +333,20 @@ TEST(PeerCodec, EveryMessageComesBackAsItWas) {
     EXPECT_EQ(decoded->body.index(), body.index());
     EXPECT_EQ(Encoded(decoded->body), bytes) << body.index();
   }
+}
+
+TEST(PeerCodec, ThePreviousReleaseIsToldThatALeaseWillDo) {
+  raft::Message message;
+  message.body = raft::ReadIndexRequest{77};
+  std::string bytes;
+  PeerCodec().Encode(message, bytes);
+  wire::Frame frame;
+  std::size_t needed = 0;
+  ASSERT_EQ(wire::ParseFrame(bytes, wire::kMaxPeerFrameBytes, frame, needed),
+            wire::FrameStatus::kComplete);
+  peer::RaftMessage header;
+  ASSERT_TRUE(header.ParseFromString(std::string(frame.header)));
+  EXPECT_TRUE(header.read_index_request().lease());
 }
 
 TEST(PeerCodec, PiecesOfSnapshotsComeBackAsTheyWere) {

@@ -10,6 +10,7 @@
 
 #include "base/bytes.h"
 #include "client/proto/limits.h"
+#include "storage/state/commands/features.h"
 #include "storage/state/history/read_history.h"
 #include "tests/unit/state/storage_command_test.h"
 
@@ -167,7 +168,7 @@ class RangeCommandTest : public CommandTest {
  protected:
   void SetUp() override {
     CommandTest::SetUp();
-    SetFeatureVersion(raft::feature::kHistory);
+    SetFeatureVersion(feature::kHistory);
   }
 
   // Applies a command that must succeed, and returns its index.

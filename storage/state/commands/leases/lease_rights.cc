@@ -19,7 +19,7 @@ const UserKeys& LeaseRights::Writable() {
 }
 
 bool LeaseRights::OwnerCounts(std::string_view owner) const {
-  return features_.Has(raft::feature::kBoundedWork) && enforced() && access_->HasUser(owner);
+  return features_.Has(feature::kBoundedWork) && enforced() && access_->HasUser(owner);
 }
 
 // The lease's keys matter only if the user may write some, but not all, of what the owner may.

@@ -1,6 +1,6 @@
 // What a user may do with a lease, as far as its owner and the permissions decide it.
 //
-// Whoever grants a lease chooses its TTL and can let it expire. From raft::feature::kBoundedWork
+// Whoever grants a lease chooses its TTL and can let it expire. From feature::kBoundedWork
 // on, a lease therefore holds only keys that its owner may write, and no user can cause the
 // deletion of another key, even by granting an id that someone else still uses.
 #pragma once

@@ -41,7 +41,7 @@ constexpr std::size_t kStaleRowSteps = 8;
 
 constexpr std::uint64_t kNoLeaseDeadline = std::numeric_limits<std::uint64_t>::max();
 
-// Before raft::feature::kBoundedWork: returns the first free id from `first` on, unless more than
+// Before feature::kBoundedWork: returns the first free id from `first` on, unless more than
 // wire::kMaxVisitedKeys are taken.
 Checked<std::uint64_t> FindFreeLeaseId(const ReadableState& state, std::uint64_t first) {
   const Result<std::unique_ptr<Cursor>> opened = lease_rows::HeadsFrom(state, first);
@@ -78,7 +78,7 @@ Checked<std::uint64_t> ChooseLeaseId(std::uint64_t requested, const MutationCont
   if (!existing) return Forward(existing);
   if (!existing->has_value()) return id;
   if (requested != 0) return Refuse(Outcome::kLeaseExists, id);
-  if (context.features.Has(raft::feature::kBoundedWork)) return ProbeLeaseIds(context);
+  if (context.features.Has(feature::kBoundedWork)) return ProbeLeaseIds(context);
   return FindFreeLeaseId(context.keys, id);
 }
 
@@ -131,7 +131,7 @@ Result<LeaseRemoval> PlanRemoval(Lease lease, Cursor& rows, AttachedKeyWindow& w
     if (!found) return Forward(found);
     const std::optional<SharedRecord>& record = *found;
     const bool attached = record && record->head.lease == removal.lease.id;
-    const bool outdated = !attached && context.features.Has(raft::feature::kBoundedWork);
+    const bool outdated = !attached && context.features.Has(feature::kBoundedWork);
     const std::size_t bytes = key.size() + (record ? record->value_bytes : 0);
     if (!(outdated ? budget.SpendOutdated(1, bytes) : budget.Spend(bytes))) {
       removal.next_key = key;
@@ -329,7 +329,7 @@ Result<std::vector<LeaseRemoval>> Leases::PlanExpiry(const MutationContext& cont
 }
 
 Status Leases::Expire(const wire::ExpireLeases& command, const MutationContext& context) {
-  const bool named = command.id_size() > 0 && context.features.Has(raft::feature::kAllowances);
+  const bool named = command.id_size() > 0 && context.features.Has(feature::kAllowances);
   Result<std::vector<LeaseRemoval>> removals =
       named ? PlanNamedExpiry(command, context) : PlanExpiry(context);
   if (!removals) return Forward(removals);

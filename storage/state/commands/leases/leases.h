@@ -18,7 +18,7 @@
 
 namespace quorate::storage {
 
-// The ids that a grant tries after its first choice, from raft::feature::kBoundedWork on.
+// The ids that a grant tries after its first choice, from feature::kBoundedWork on.
 inline constexpr std::uint64_t kMaxLeaseIdProbes = 8;
 
 struct LeaseRemoval;

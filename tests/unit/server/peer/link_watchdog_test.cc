@@ -27,17 +27,13 @@ class LinkWatchdogTest : public ::testing::Test {
   LinkWatchdog watchdog_;
   LinkWatchdog::Verdict verdict_;
   bool answers_ = true;
-  LinkSample link_{.control = {.open = true},
-                   .append = {.open = true},
-                   .snapshot = {.open = true},
-                   .expects_pongs = true,
-                   .arrived = ArrivedBytes()};
+  LinkSample link_{.control = {.open = true}, .append = {.open = true}, .snapshot = {.open = true}};
 };
 
 TEST_F(LinkWatchdogTest, IdleAndSlowConnectionsAreKept) {
   EXPECT_EQ(TicksToVerdict(), kNever);
   link_.append.queued = 1 << 20;
-  EXPECT_EQ(TicksToVerdict([&] { link_.arrived->append += 10; }), kNever);
+  EXPECT_EQ(TicksToVerdict([&] { link_.arrived.append += 10; }), kNever);
   EXPECT_EQ(watchdog_.delivery().bytes, 10U);
   EXPECT_FALSE(watchdog_.delivery().blocked);
 }
@@ -47,14 +43,6 @@ TEST_F(LinkWatchdogTest, AcknowledgementsOfAProxyAreNoProgress) {
             kDeadTicks);
   EXPECT_TRUE(verdict_.append && !verdict_.control && !verdict_.snapshot);
   EXPECT_TRUE(watchdog_.delivery().blocked);
-}
-
-TEST_F(LinkWatchdogTest, AnOlderPeerIsJudgedByTcp) {
-  link_.arrived.reset();
-  link_.snapshot.queued = 1 << 20;
-  EXPECT_EQ(TicksToVerdict([&] { link_.snapshot.acknowledged += 10; }), kNever);
-  EXPECT_EQ(TicksToVerdict(), kDeadTicks);
-  EXPECT_TRUE(verdict_.snapshot && !verdict_.append);
 }
 
 TEST_F(LinkWatchdogTest, ADistantPeerGetsMoreTime) {
@@ -108,8 +96,8 @@ TEST_F(LinkWatchdogTest, APeerThatResumesKeepsItsConnections) {
   EXPECT_EQ(TicksToVerdict(), kNever);
 }
 
-TEST_F(LinkWatchdogTest, AReleaseWithoutPingsIsLeftToTcp) {
-  answers_ = link_.expects_pongs = false;
+TEST_F(LinkWatchdogTest, AClosedControlLaneExpectsNoPongs) {
+  answers_ = link_.control.open = false;
   link_.append.queued = 100;
   EXPECT_EQ(TicksToVerdict(), kNever);
 }

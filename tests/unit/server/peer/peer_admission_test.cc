@@ -49,20 +49,10 @@ TEST(PeerAdmission, ConfirmsOnlyTheProcessThatAnswersOrWasAdmitted) {
   EXPECT_FALSE(restarted.IsConfirmed(HelloOfNode2(kCopy), seen));
 }
 
-TEST(PeerAdmission, AcceptsAnOlderReleaseUnlessANewerOneAnswers) {
-  PeerAdmission admission(1, {1, 1}, {});
-  peer::PeerHello older = HelloOfNode2(kCopy);
-  older.clear_confirmable();
-  EXPECT_TRUE(admission.IsConfirmed(older, {}));
-  RollbackDetector seen;
-  seen.Remember({2, 2}, {1, {kOriginal}});
-  seen.SetConfirmable({2, 2}, true);
-  EXPECT_FALSE(admission.IsConfirmed(older, *RollbackDetector::Decode(seen.Encode())));
-  admission.OnAnswer(2, kOriginal);
-  EXPECT_FALSE(admission.IsConfirmed(older, {}));
-  admission.OnAnswer(2, 0);
-  EXPECT_TRUE(admission.IsConfirmed(older, {}));
-  EXPECT_FALSE(admission.IsConfirmed(HelloOfNode2(kCopy), {}));
+TEST(PeerAdmission, ASenderCannotOptOutOfTheConfirmation) {
+  peer::PeerHello hello = HelloOfNode2(kCopy);
+  hello.clear_confirmable();
+  EXPECT_FALSE(PeerAdmission(1, {1, 1}, {}).IsConfirmed(hello, {}));
 }
 
 TEST(PeerAdmission, OnlyANodeThatMayHaveMissedAChangeDoubtsItsAddresses) {

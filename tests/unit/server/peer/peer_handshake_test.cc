@@ -31,6 +31,7 @@ peer::Refusal Answer(const raft::Configuration& members, bool settled, raft::Nod
   hello.set_uuid_high(kUuid.high);
   hello.set_uuid_low(kUuid.low);
   hello.set_settled(settled);
+  hello.set_feature_version(raft::kFeatureVersion);
   PeerIdentity self;
   self.node_id = 1;
   return RefusalOf(ValidateHandshake(hello, storage::BootHistory{1, {5}}, self, {members, members},
@@ -61,6 +62,7 @@ TEST(PeerHandshake, OnlyANodeThatIsUpToDateInvites) {
   const raft::Configuration members = Members({}, true);
   peer::PeerHello hello;
   hello.set_from(2);
+  hello.set_feature_version(raft::kFeatureVersion);
   const auto answer = [&](std::optional<raft::Duration> age) {
     return RefusalOf(ValidateJoinRequest(hello, {members, members, /*initial_member=*/true, age}));
   };
@@ -76,10 +78,14 @@ TEST(PeerHandshake, WhoWasMadeToJoinIsSettledWhateverItHasReadSoFar) {
   EXPECT_FALSE((KnownMembers{bootstrapping, bootstrapping, /*initial_member=*/true}).Settled());
 }
 
-// Node 1's reply to node 2, in a cluster at feature version 12.
-peer::Refusal AnswerRelease(std::uint32_t held, std::uint32_t release,
-                            const storage::BootHistory& history = {1, {5}},
-                            const RollbackDetector& detector = {}, raft::Index log_start = 0) {
+struct Versions {
+  std::uint32_t cluster = 0;
+  std::uint32_t offered = 0;  // by the sender: its hold, or else the version of its release
+  std::uint32_t release = 0;  // 0 from a release that has no hold
+};
+
+// Node 1's reason for rejecting node 2 as too old, or an empty string.
+std::string WhyTooOld(const Versions& versions) {
   peer::PeerHello hello;
   hello.set_protocol(wire::kProtocolVersion);
   hello.set_from(2);
@@ -87,30 +93,57 @@ peer::Refusal AnswerRelease(std::uint32_t held, std::uint32_t release,
   hello.set_uuid_high(kUuid.high);
   hello.set_uuid_low(kUuid.low);
   hello.set_settled(true);
-  hello.set_feature_version(held);
-  hello.set_release_feature_version(release);
-  hello.set_log_start(log_start);
+  hello.set_feature_version(versions.offered);
+  hello.set_release_feature_version(versions.release);
   PeerIdentity self;
   self.node_id = 1;
+  raft::Configuration members = Members({}, true);
+  members.feature_version = versions.cluster;
+  const KnownMembers known{members, members, /*initial_member=*/true, raft::Duration(0)};
+  const auto valid = ValidateSender(hello, self, known);
+  EXPECT_EQ(RefusalOf(valid), valid ? peer::NONE : peer::RELEASE_TOO_OLD);
+  EXPECT_EQ(RefusalOf(ValidateJoinRequest(hello, known)), RefusalOf(valid));
+  return valid ? "" : valid.error().message;
+}
+
+constexpr std::uint32_t kMin = raft::kMinFeatureVersion;
+
+TEST(PeerHandshake, AReleaseBelowTheMinimumIsToldToUpgradeWhateverTheClustersVersion) {
+  const std::string reason =
+      "the release of node 2 is too old: it does not support feature version " +
+      std::to_string(kMin) + ". Upgrade that node (docs/operations/upgrades.md)";
+  for (const std::uint32_t cluster : {0U, 1U, kMin - 1, kMin}) {
+    EXPECT_EQ(WhyTooOld({cluster, kMin - 1}), reason);
+    EXPECT_EQ(WhyTooOld({cluster, 1, kMin - 1}), reason);
+    EXPECT_EQ(WhyTooOld({cluster, kMin}), "");
+    EXPECT_EQ(WhyTooOld({cluster, kMin, kMin}), "");
+  }
+}
+
+TEST(PeerHandshake, AReleaseBelowTheClustersVersionIsTooOld) {
+  EXPECT_NE(WhyTooOld({kMin + 1, kMin, kMin}), "");
+  EXPECT_EQ(WhyTooOld({kMin + 1, kMin, kMin + 1}), "") << "its hold comes too late";
+}
+
+TEST(PeerHandshake, AnOldHoldIsRejectedOnlyWhileALeaderCouldOverrideIt) {
+  const std::string reason = WhyTooOld({19, 19, kMin});
+  EXPECT_TRUE(reason.starts_with("node 2 holds feature version 19")) << reason;
+  EXPECT_NE(reason.find("without --hold-feature-version"), std::string::npos) << reason;
+  EXPECT_EQ(WhyTooOld({kMin, 19, kMin}), "");
+}
+
+TEST(PeerHandshake, TheDiallingNodeRejectsAReleaseBelowTheMinimumToo) {
   const raft::Configuration members = Members(kUuid, true);
-  const KnownMembers known{.active = members, .committed = members, .required_features = 12};
-  return RefusalOf(ValidateHandshake(hello, history, self, known, detector));
+  EXPECT_FALSE(ValidateRelease(2, kMin - 1, {members, members}));
+  EXPECT_TRUE(ValidateRelease(2, kMin, {members, members}));
 }
 
-TEST(PeerHandshake, TheReleaseCountsAndItsHoldDoesNot) {
-  EXPECT_EQ(AnswerRelease(/*held=*/11, /*release=*/0), peer::RELEASE_TOO_OLD);
-  EXPECT_EQ(AnswerRelease(/*held=*/12, /*release=*/0), peer::NONE);
-  EXPECT_EQ(AnswerRelease(/*held=*/7, /*release=*/12), peer::NONE);
-}
-
-TEST(PeerHandshake, ADatabaseThatAnOldReleaseHasUsedMustBeRebuilt) {
-  RollbackDetector detector;
-  detector.MarkOldRelease(kUuid, {2, {5, 6}});
-  detector = RollbackDetector::Decode(detector.Encode()).value();
-  EXPECT_EQ(AnswerRelease(12, 12, {3, {5, 6, 7}, /*rebuilt_at=*/1}, detector), peer::MUST_REBUILD);
-  EXPECT_EQ(AnswerRelease(12, 12, {3, {5, 6, 7}}, detector, /*log_start=*/1), peer::CANNOT_REBUILD)
-      << "no state would be left from which its log could be replayed";
-  EXPECT_EQ(AnswerRelease(12, 12, {4, {5, 6, 7, 8}, /*rebuilt_at=*/4}, detector), peer::NONE);
+TEST(PeerHandshake, ThePreviousReleaseFindsTheCapabilitiesThatItReads) {
+  const raft::Configuration members = Members(kUuid, true);
+  const peer::PeerHello hello = MakeHello({}, {members, members});
+  EXPECT_TRUE(hello.confirmable());
+  EXPECT_TRUE(hello.accepts_gateways());
+  EXPECT_TRUE(MakeHelloReply({}, {members, members}).accepts_gateways());
 }
 
 TEST(PeerHandshake, OnlyTheRetiredAreRefusedByAnEstablishedCluster) {

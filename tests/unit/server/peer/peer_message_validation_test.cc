@@ -134,7 +134,7 @@ class Liar {
         return raft::ReadIndexReply{random_() % 5, Coin(), Number(core.commit())};
       default:
         if (random_() % 8 == 0) return raft::TimeoutNow{};
-        return raft::ReadIndexRequest{random_() % 5, Coin()};
+        return raft::ReadIndexRequest{random_() % 5};
     }
   }
 

@@ -8,6 +8,7 @@
 #include "client/proto/wire.pb.h"
 #include "raft/types.h"
 #include "src/server/metrics/rejections.h"
+#include "src/server/protocol/errors.h"
 #include "src/server/protocol/write_errors.h"
 #include "tests/unit/server/server_test_util.h"
 
@@ -22,20 +23,8 @@ std::string LabelOf(const wire::Error& error) {
 
 using ErrorCauses = SingleServerTest;
 
-TEST_F(ErrorCauses, AnOlderMemberHasNoLeases) {
-  Start([](ServerOptions& options) {
-    options.replica.raft.feature_version = raft::feature::kHistory - 1;
-  });
-  RawClient client(port());
-  client.Hello();
-  wire::Command command;
-  command.mutable_grant_lease()->set_ttl_us(wire::kMinLeaseTtlUs);
-  const wire::Error error =
-      client.Call(wire::FrameType::kWrite, wire::RequestHeader(), command.SerializeAsString())
-          .error();
-  EXPECT_EQ(error.code(), wire::UNSUPPORTED);
-  EXPECT_EQ(error.cause(), wire::CAUSE_FEATURE_VERSION);
-  EXPECT_EQ(LabelOf(error), "upgrade");
+TEST_F(ErrorCauses, AMissingFeatureCountsAsAnUpgrade) {
+  EXPECT_EQ(LabelOf(MakeError(wire::UNSUPPORTED, wire::CAUSE_FEATURE_VERSION, "")), "upgrade");
 }
 
 TEST_F(ErrorCauses, TheClusterHasTooManyLeases) {

@@ -8,7 +8,6 @@
 #include "src/server/protocol/command_traits.h"
 #include "src/server/protocol/command_validation.h"
 #include "src/server/protocol/database_growth.h"
-#include "src/server/protocol/required_feature.h"
 #include "src/server/protocol/write_errors.h"
 
 namespace quorate::server::history_admission_test {
@@ -73,17 +72,6 @@ TEST(HistoryAdmission, FindsUnknownFieldsAtEveryDepth) {
   EXPECT_EQ(CodeOf(command), wire::UNSUPPORTED);
   ASSERT_TRUE(command.mutable_keep_lease()->MergeFromString("\x08\x01\x78\x01"));
   EXPECT_EQ(CodeOf(command), wire::UNSUPPORTED);
-}
-
-TEST(HistoryAdmission, EveryUseOfALeaseNeedsTheFeatureVersion) {
-  wire::Command command;
-  command.mutable_put()->set_lease(1);
-  EXPECT_EQ(RequiredFeatureOf(command).version, raft::feature::kHistory);
-  command.mutable_compare_and_set()->set_lease(1);
-  EXPECT_EQ(RequiredFeatureOf(command).version, raft::feature::kHistory);
-  command.mutable_opening();
-  command.mutable_transaction()->add_otherwise()->mutable_put()->set_lease(1);
-  EXPECT_EQ(RequiredFeatureOf(command).version, raft::feature::kHistory);
 }
 
 TEST(HistoryAdmission, OnlyPutsAndGrantsGrowTheDatabase) {

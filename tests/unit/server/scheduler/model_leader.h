@@ -22,8 +22,6 @@ struct ModelLeader {
     bool has_range = false;  // such a write stops at its allowance, and others after their value
   };
 
-  explicit ModelLeader(bool carry_over = true) { scheduler.set_carry_over(carry_over); }
-
   void Add(const WriteScheduler::Sender& sender, int count, const WriteDemand& demand,
            std::uint64_t need = 30) {
     for (int i = 0; i < count; ++i) {

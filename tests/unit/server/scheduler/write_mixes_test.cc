@@ -38,8 +38,8 @@ std::vector<Mix> Mixes() {
 }
 
 // True if a stream of the mix builds no backlog, and logs few writes twice.
-bool KeepsUp(const Mix& mix, bool carry_over) {
-  ModelLeader leader(carry_over);
+bool KeepsUp(const Mix& mix) {
+  ModelLeader leader;
   std::mt19937 random(1);
   for (int round = 0; round < 40; ++round) {
     for (int i = 0; i < 100; ++i) {
@@ -52,15 +52,11 @@ bool KeepsUp(const Mix& mix, bool carry_over) {
   return leader.RoundTrips() <= 6 && 2 * leader.entries <= 3 * leader.needs.size();
 }
 
-TEST(WriteMixes, StreamsBelowTheCeilingKeepUpOnlyWithCarryOver) {
-  int collapsed = 0;
+TEST(WriteMixes, StreamsBelowTheCeilingKeepUp) {
   for (const Mix& mix : Mixes()) {
-    EXPECT_TRUE(KeepsUp(mix, /*carry_over=*/true))
-        << mix.senders << " senders, ordered " << mix.ordered << ", need " << mix.need << ", range "
-        << mix.demand.has_range;
-    collapsed += KeepsUp(mix, /*carry_over=*/false) ? 0 : 1;
+    EXPECT_TRUE(KeepsUp(mix)) << mix.senders << " senders, ordered " << mix.ordered << ", need "
+                              << mix.need << ", range " << mix.demand.has_range;
   }
-  EXPECT_GT(collapsed, 0);
 }
 
 TEST(WriteMixes, ABurstWithRareLargeValuesTakesFewRoundTrips) {
@@ -159,12 +155,6 @@ TEST(WriteMixes, CarriedAllowancesReturnNoMoreThanTheMemoryAllows) {
     for (const auto ticket : leader.Commit()) returned += leader.needs[ticket].price;
     ASSERT_LE(returned, kReturning.max_reserved);
   }
-}
-
-TEST(WriteMixes, OlderFeatureVersionsGetNoBudget) {
-  ModelLeader leader(/*carry_over=*/false);
-  leader.Add({1}, 100, kCheap);
-  for (const WriteScheduler::Start& entry : leader.log) EXPECT_EQ(entry.budget, 0U);
 }
 
 }  // namespace

@@ -317,27 +317,6 @@ TEST(WritePacer, AShortBurstNeedsNoRestAndEveryWaitEnds) {
   EXPECT_TRUE(pacer.Open(/*flushing=*/true, now + WritePacer::kMaxFlushWait).bulk);
 }
 
-TEST(WriteDemand, WithoutAllowancesTheWindowsOfFeatureVersion11Remain) {
-  wire::Command command;
-  const auto window = [&command] {
-    Leader leader;
-    leader.Add({1}, 10'000, DemandOf(command, 100, {.enabled = true}, /*enforced=*/false));
-    return leader.log.size();
-  };
-  command.mutable_keep_lease();
-  EXPECT_EQ(window(), 10'000U);
-  command.mutable_increment();
-  EXPECT_GE(window(), 1'152U);
-  command.mutable_append();
-  EXPECT_GE(window(), 192U);
-  command.mutable_delete_range();
-  EXPECT_GE(window(), 6U);
-  for (int i = 0; i < 128; ++i) command.mutable_transaction()->add_then()->set_get("k");
-  EXPECT_GE(window(), 9U);
-  for (int i = 0; i < 4'000; ++i) command.mutable_range_transaction()->add_then()->mutable_put();
-  EXPECT_GE(window(), 3U);
-}
-
 TEST(WriteUsage, VisitsCountAtTheirPrice) {
   storage::Applied applied;
   applied.work.Read(3'001, 641'280);

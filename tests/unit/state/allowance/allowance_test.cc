@@ -2,6 +2,7 @@
 // here needs a feature version.
 #include <gtest/gtest.h>
 
+#include "storage/state/commands/features.h"
 #include "tests/unit/state/range_command_test.h"
 
 namespace quorate::storage::range_commands::allowance_test {
@@ -17,7 +18,7 @@ class AllowanceTest : public RangeCommandTest {
  protected:
   void SetUp() override {
     RangeCommandTest::SetUp();
-    SetFeatureVersion(raft::feature::kAllowances);
+    SetFeatureVersion(feature::kAllowances);
   }
   // Executes the command with the smallest allowance that suffices, and returns that.
   std::uint32_t Needed(wire::Command command) {
@@ -119,7 +120,7 @@ class VisitPricesTest : public AllowanceTest, public testing::WithParamInterface
  protected:
   void SetUp() override {
     AllowanceTest::SetUp();
-    SetFeatureVersion(raft::feature::kVisitPrices - (GetParam() ? 0 : 1));
+    SetFeatureVersion(feature::kVisitPrices - (GetParam() ? 0 : 1));
     Must(HistoryOnCommand("h/"));
     for (const char* key : {"h/a", "h/b", "h/c"}) filled_ = Must(PutCommand(key, Value100()));
   }
@@ -210,7 +211,7 @@ class CarryOverTest : public AllowanceTest {
 };
 
 TEST_F(CarryOverTest, UnspentAllowancesAddUpAcrossARestartAndAreSpentOnce) {
-  SetFeatureVersion(raft::feature::kMixedWrites);
+  SetFeatureVersion(feature::kMixedWrites);
   for (const std::uint32_t chain : {1U, 31U, 32U, ~0U}) Save(chain, 99);
   EXPECT_EQ(CountRows("session/unspent/"), 3);
   Restart();
@@ -223,7 +224,7 @@ TEST_F(CarryOverTest, UnspentAllowancesAddUpAcrossARestartAndAreSpentOnce) {
 }
 
 TEST_F(CarryOverTest, TheBudgetLimitsTheBalanceAndANewChainHasNone) {
-  SetFeatureVersion(raft::feature::kMixedWrites);
+  SetFeatureVersion(feature::kMixedWrites);
   for (const std::uint32_t chain : {1, 2, 3}) Save(chain, 500);
   EXPECT_EQ(OutcomeOf(Expensive(1, 123)), Outcome::kDeferred);
   EXPECT_EQ(OutcomeOf(Expensive(2, 124)), Outcome::kDone);
@@ -233,7 +234,7 @@ TEST_F(CarryOverTest, TheBudgetLimitsTheBalanceAndANewChainHasNone) {
 }
 
 TEST_F(CarryOverTest, ACommandWithoutAnAllowanceOrABudgetPassesTheBalanceOn) {
-  SetFeatureVersion(raft::feature::kMixedWrites);
+  SetFeatureVersion(feature::kMixedWrites);
   Save(1, 100);
   wire::Command bulk = Expensive(1);
   bulk.clear_allowance();
@@ -243,7 +244,7 @@ TEST_F(CarryOverTest, ACommandWithoutAnAllowanceOrABudgetPassesTheBalanceOn) {
 }
 
 TEST_F(CarryOverTest, ARewrittenValueCostsFourTimesItsPriceAndMayLeaveADebt) {
-  SetFeatureVersion(raft::feature::kMixedWrites);
+  SetFeatureVersion(feature::kMixedWrites);
   Must(PutCommand("k", std::string(12'800, 'v')));
   constexpr std::uint32_t kDebt = 3 * (100 - 24);
   for (const std::uint32_t chain : {1, 2}) {
@@ -261,7 +262,7 @@ TEST_F(CarryOverTest, ARewrittenValueCostsFourTimesItsPriceAndMayLeaveADebt) {
 }
 
 TEST_F(CarryOverTest, OlderFeatureVersionsIgnoreTheBudget) {
-  SetFeatureVersion(raft::feature::kMixedWrites - 1);
+  SetFeatureVersion(feature::kMixedWrites - 1);
   Save(1, 500);
   EXPECT_EQ(CountRows("session/unspent/"), 0);
   EXPECT_EQ(OutcomeOf(Expensive(1)), Outcome::kDeferred);

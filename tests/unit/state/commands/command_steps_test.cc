@@ -4,6 +4,7 @@
 
 #include "base/varint.h"
 #include "storage/state/commands/execute.h"
+#include "storage/state/commands/features.h"
 #include "storage/state/stored_record.h"
 #include "tests/unit/state/range_command_test.h"
 
@@ -82,7 +83,7 @@ class CommandStepsTest : public testing::Test {
   History history_;
   Leases leases_;
   GlobalState global_;
-  Features features_{raft::feature::kHistory};
+  Features features_{feature::kHistory};
 };
 
 TEST_F(CommandStepsTest, ARangeDeleteResumesAfterAFullStep) {
@@ -149,7 +150,7 @@ TEST_F(CommandStepsTest, ALeaseIsSplitOnlyIfItExceedsTheVisitedBytesAlone) {
 
 TEST_F(CommandStepsTest, ExpiryRemovesStaleRowsInShortStepsAndThenAllKeysAtOnce) {
   constexpr std::size_t kStepRows = 12'500;
-  features_ = Features(raft::feature::kAllowances);
+  features_ = Features(feature::kAllowances);
   Apply(GrantCommand(1));
   for (const char* key : {"a", "z"}) Attach(key, 1, 2);
   for (std::size_t i = 0; i < 2 * kStepRows + 10; ++i) {

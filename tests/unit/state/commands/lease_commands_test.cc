@@ -1,6 +1,7 @@
 // Leases on the real state machine.
 #include <limits>
 
+#include "storage/state/commands/features.h"
 #include "storage/state/commands/leases/lease_page.h"
 #include "tests/unit/state/range_command_test.h"
 
@@ -311,7 +312,7 @@ class BoundedLeaseTest : public LeaseCommandTest {
  protected:
   void SetUp() override {
     LeaseCommandTest::SetUp();
-    SetFeatureVersion(raft::feature::kBoundedWork);
+    SetFeatureVersion(feature::kBoundedWork);
   }
 };
 
@@ -375,7 +376,7 @@ TEST_F(BoundedLeaseTest, AKeyComparesAsVersionOneAfterHistoryIsSwitchedOff) {
   Must(off);
   EXPECT_TRUE(Holds(Compared(Key("k"), &wire::RangeCompare::set_version, 1)));
   EXPECT_TRUE(Holds(Compared(Under("k"), &wire::RangeCompare::set_create_index, written)));
-  SetFeatureVersion(raft::feature::kHistory);
+  SetFeatureVersion(feature::kHistory);
   EXPECT_TRUE(Holds(Compared(Key("k"), &wire::RangeCompare::set_version, 2)));
 }
 

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include "client/proto/limits.h"
+#include "storage/state/commands/features.h"
 #include "storage/state/commands/sessions/session_usage.h"
 #include "tests/unit/state/storage_command_test.h"
 
@@ -46,7 +47,7 @@ class SessionProgress : public CommandTest {
 
 TEST_F(SessionProgress, OnlyTheOldestWritePassesEitherLimit) {
   for (const std::size_t bytes : {kValueBytes, std::size_t{1}}) {
-    Begin(raft::feature::kMixedWrites, bytes);
+    Begin(feature::kMixedWrites, bytes);
     EXPECT_EQ(FillFrom(3), bytes == 1 ? wire::kMaxSessionPending : 5);
     EXPECT_EQ(Fetch(1).outcome, Outcome::kDone);
     Restart();
@@ -58,7 +59,7 @@ TEST_F(SessionProgress, OnlyTheOldestWritePassesEitherLimit) {
 }
 
 TEST_F(SessionProgress, AReportedResultIsFreedAndItsWriteIsNotRepeated) {
-  Begin(raft::feature::kMixedWrites);
+  Begin(feature::kMixedWrites);
   ASSERT_EQ(FillFrom(2), 5U);
   Report({1, 3, 3, 4, 99});
   const std::uint64_t held = db_->sessions().response_bytes;
@@ -72,13 +73,13 @@ TEST_F(SessionProgress, AReportedResultIsFreedAndItsWriteIsNotRepeated) {
 
 TEST_F(SessionProgress, ASessionThatReportsBorrowsAQuarterOfTheCache) {
   reports_ = true;
-  Begin(raft::feature::kMixedWrites);
+  Begin(feature::kMixedWrites);
   EXPECT_EQ(FillFrom(2), kMaxTotalResponseBytes / 4 / kValueBytes + 1);
 }
 
 TEST_F(SessionProgress, OlderLogsReplayUnchanged) {
   reports_ = true;
-  Begin(raft::feature::kMixedWrites - 1);
+  Begin(feature::kMixedWrites - 1);
   EXPECT_EQ(FillFrom(2), 5U);
   Report({2, 3});
   EXPECT_GT(Fetch(2).result.size(), kValueBytes);

@@ -1,4 +1,5 @@
 // Guard keys: a session's write is executed only while its lock's key is attached to the session.
+#include "storage/state/commands/features.h"
 #include "tests/unit/state/storage_command_test.h"
 
 namespace quorate::storage::storage_guard_test {
@@ -24,7 +25,7 @@ class GuardTest : public CommandTest {
 };
 
 TEST_F(GuardTest, WritesStopAtTheEntryThatDeletesTheKey) {
-  SetFeatureVersion(raft::feature::kGuardedWrites);
+  SetFeatureVersion(feature::kGuardedWrites);
   const std::uint64_t session = Acquire();
   const auto applied =
       ApplyAll({Guarded(session, 2, PutCommand("k", "held")), DeleteCommand("lock"),
@@ -35,7 +36,7 @@ TEST_F(GuardTest, WritesStopAtTheEntryThatDeletesTheKey) {
 }
 
 TEST_F(GuardTest, AKeyThatWasOverwrittenOrTakenDoesNotCount) {
-  SetFeatureVersion(raft::feature::kGuardedWrites);
+  SetFeatureVersion(feature::kGuardedWrites);
   const std::uint64_t first = Acquire();
   const std::uint64_t second = Acquire();
   EXPECT_EQ(OutcomeOf(Guarded(first, 2, IncrementCommand("n", 1))), Outcome::kLockLost);
@@ -46,7 +47,7 @@ TEST_F(GuardTest, AKeyThatWasOverwrittenOrTakenDoesNotCount) {
 }
 
 TEST_F(GuardTest, RetriesGetTheOriginalResultAfterARestart) {
-  SetFeatureVersion(raft::feature::kGuardedWrites);
+  SetFeatureVersion(feature::kGuardedWrites);
   const std::uint64_t session = Acquire();
   const wire::Command executed = Guarded(session, 2, IncrementCommand("n", 1));
   const wire::Command rejected = Guarded(session, 3, IncrementCommand("n", 1));
@@ -61,7 +62,7 @@ TEST_F(GuardTest, RetriesGetTheOriginalResultAfterARestart) {
 }
 
 TEST_F(GuardTest, TheEventLoopChecksTheGuardOfAPut) {
-  SetFeatureVersion(raft::feature::kGuardedWrites);
+  SetFeatureVersion(feature::kGuardedWrites);
   const std::string put = Guarded(Acquire(), 2, PutCommand("k", "v")).SerializeAsString();
   Apply(DeleteCommand("lock"));
   const raft::Entry entry{3, db_->applied().index + 1, raft::EntryKind::kCommand, Bytes::Copy(put)};
@@ -69,16 +70,16 @@ TEST_F(GuardTest, TheEventLoopChecksTheGuardOfAPut) {
 }
 
 TEST_F(GuardTest, TheKeyIsIgnoredWhileAnOlderMemberWouldIgnoreIt) {
-  SetFeatureVersion(raft::feature::kGuardedWrites - 1);
+  SetFeatureVersion(feature::kGuardedWrites - 1);
   const std::uint64_t session = Acquire();
   Apply(DeleteCommand("lock"));
   EXPECT_EQ(OutcomeOf(Guarded(session, 2, PutCommand("k", "v"))), Outcome::kDone);
-  SetFeatureVersion(raft::feature::kGuardedWrites);
+  SetFeatureVersion(feature::kGuardedWrites);
   EXPECT_EQ(OutcomeOf(Guarded(session, 3, PutCommand("k", "v"))), Outcome::kLockLost);
 }
 
 TEST_F(GuardTest, TheKeyNeedsReadPermission) {
-  SetFeatureVersion(raft::feature::kGuardedWrites);
+  SetFeatureVersion(feature::kGuardedWrites);
   Apply(PutCommand("secret", "value"));
   wire::Command policy;
   wire::ChangeAccess& change = *policy.mutable_change_access();

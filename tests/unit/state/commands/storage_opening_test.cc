@@ -1,4 +1,5 @@
 // Opening writes: one command opens a session and executes its first transaction.
+#include "storage/state/commands/features.h"
 #include "storage/state/commands/sessions/opening_tokens.h"
 #include "tests/unit/state/storage_command_test.h"
 
@@ -33,7 +34,7 @@ class OpeningTest : public CommandTest {
 };
 
 TEST_F(OpeningTest, ARetryGetsTheSameSessionAfterARestart) {
-  SetFeatureVersion(raft::feature::kOpeningWrites);
+  SetFeatureVersion(feature::kOpeningWrites);
   const Applied first = Apply(Acquire(1));
   EXPECT_TRUE(ResultOf(first).succeeded());
   Restart();
@@ -50,10 +51,10 @@ TEST_F(OpeningTest, ARangeTransactionOpensASessionOnceAllMembersKnowThat) {
   wire::RangePut& put = *command.mutable_range_transaction()->add_then()->mutable_put();
   put.set_key("lock");
   put.set_attach(true);
-  SetFeatureVersion(raft::feature::kRangeOpenings - 1);
+  SetFeatureVersion(feature::kRangeOpenings - 1);
   EXPECT_EQ(OutcomeOf(command), Outcome::kRejected);
   EXPECT_EQ(db_->sessions().open, 0);
-  SetFeatureVersion(raft::feature::kRangeOpenings);
+  SetFeatureVersion(feature::kRangeOpenings);
   EXPECT_TRUE(ResultOf(Apply(command)).range_transaction().succeeded());
   Restart();
   EXPECT_TRUE(Apply(command).repeated);
@@ -63,7 +64,7 @@ TEST_F(OpeningTest, ARangeTransactionOpensASessionOnceAllMembersKnowThat) {
 }
 
 TEST_F(OpeningTest, AFailedTransactionLeavesNoSession) {
-  SetFeatureVersion(raft::feature::kOpeningWrites);
+  SetFeatureVersion(feature::kOpeningWrites);
   Apply(PutCommand("text", "x"));
   wire::Command failing = Acquire(1);
   failing.mutable_transaction()->add_then()->mutable_increment()->set_key("text");
@@ -73,7 +74,7 @@ TEST_F(OpeningTest, AFailedTransactionLeavesNoSession) {
 }
 
 TEST_F(OpeningTest, ClosingByTokenStopsDelayedCopies) {
-  SetFeatureVersion(raft::feature::kOpeningWrites);
+  SetFeatureVersion(feature::kOpeningWrites);
   ApplyAll({Acquire(1), CloseToken(1), CloseToken(2)});
   Restart();
   EXPECT_EQ(OutcomeOf(Acquire(1)), Outcome::kSessionExpired);
@@ -83,7 +84,7 @@ TEST_F(OpeningTest, ClosingByTokenStopsDelayedCopies) {
 }
 
 TEST_F(OpeningTest, OnlyTheLatestCancelledTokensAreKept) {
-  SetFeatureVersion(raft::feature::kOpeningWrites);
+  SetFeatureVersion(feature::kOpeningWrites);
   std::vector<wire::Command> closes;
   for (std::size_t i = 0; i <= kMaxCancelledTokens; ++i) closes.push_back(CloseToken(i));
   ApplyAll(closes);

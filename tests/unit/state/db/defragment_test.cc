@@ -7,6 +7,7 @@
 #include <random>
 #include <string>
 
+#include "storage/state/commands/features.h"
 #include "storage/state/db/database_view.h"
 #include "storage/state/db/space/defragmenter.h"
 #include "storage/state/db/sst_ingester.h"
@@ -32,7 +33,7 @@ class Defragment : public testing::TestWithParam<bool> {
     ASSERT_TRUE(applier_.Load());
     raft::Configuration configuration;
     configuration.incarnation = 1;
-    configuration.feature_version = raft::feature::kSeparateValues - (GetParam() ? 0 : 1);
+    configuration.feature_version = feature::kSeparateValues - (GetParam() ? 0 : 1);
     configuration.members.push_back({.id = 1, .uuid = {1, 1}, .address = "127.0.0.1:7101"});
     configuration.voters.incoming = {1};
     Apply(ConfigurationEntry(next(), configuration));

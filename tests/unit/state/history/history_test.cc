@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "client/proto/limits.h"
+#include "storage/state/commands/features.h"
 #include "storage/state/history/history_rows.h"
 #include "storage/state/history/read_history.h"
 #include "storage/state/stored_record.h"
@@ -56,7 +57,7 @@ class HistoryTest : public CommandTest {
  protected:
   void SetUp() override {
     CommandTest::SetUp();
-    SetFeatureVersion(raft::feature::kHistory);
+    SetFeatureVersion(feature::kHistory);
   }
 
   raft::Index Write(const std::string& key, const std::string& value) {

@@ -1,4 +1,5 @@
 // Range transactions on the real state machine.
+#include "storage/state/commands/features.h"
 #include "tests/unit/state/range_command_test.h"
 
 namespace quorate::storage::range_commands::range_transaction_test {
@@ -250,7 +251,7 @@ TEST_F(RangeTransactionTest, HistoryCommandsNeedPermission) {
 using OlderMemberTest = CommandTest;
 
 TEST_F(OlderMemberTest, NewCommandsAreUnknownUntilEveryMemberSupportsThem) {
-  SetFeatureVersion(raft::feature::kHistory - 1);
+  SetFeatureVersion(feature::kHistory - 1);
   std::vector<wire::Command> commands = {Do({PutOp("k")}), HistoryOnCommand(""), CompactCommand(0),
                                          GrantCommand(7)};
   commands.emplace_back().mutable_maintain_history();

@@ -1,6 +1,7 @@
 // The limit that a command sets on its own result.
 #include <gtest/gtest.h>
 
+#include "storage/state/commands/features.h"
 #include "tests/unit/state/range_command_test.h"
 
 namespace quorate::storage::range_commands::result_limit_test {
@@ -36,7 +37,7 @@ class ResultLimitTest : public RangeCommandTest {
  protected:
   void SetUp() override {
     RangeCommandTest::SetUp();
-    SetFeatureVersion(raft::feature::kCompleteReplies);
+    SetFeatureVersion(feature::kCompleteReplies);
     Must(PutCommand("a", "value"));
   }
   void ExpectSize(const wire::Command& command, std::uint64_t bytes) {
@@ -111,7 +112,7 @@ TEST_F(ResultLimitTest, AUserWhoMayNotReadLearnsNoSize) {
 }
 
 TEST_F(ResultLimitTest, AnOlderFeatureVersionIgnoresIt) {
-  SetFeatureVersion(raft::feature::kCompleteReplies - 1);
+  SetFeatureVersion(feature::kCompleteReplies - 1);
   Must(Limited(1, Take()));
 }
 

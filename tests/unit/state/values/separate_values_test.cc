@@ -7,6 +7,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/state/commands/features.h"
 #include "storage/state/db/cached_past.h"
 #include "storage/state/db/database_view.h"
 #include "storage/state/db/space/garbage_estimator.h"
@@ -47,7 +48,7 @@ class SeparateValues : public testing::Test {
   raft::Index Must(const wire::Command& command) {
     return Apply({1, next(), raft::EntryKind::kCommand, Bytes::Copy(command.SerializeAsString())});
   }
-  void Upgrade(std::uint32_t version = raft::feature::kSeparateValues) {
+  void Upgrade(std::uint32_t version = feature::kSeparateValues) {
     raft::Configuration configuration;
     configuration.incarnation = 1;
     configuration.feature_version = version;
@@ -130,7 +131,7 @@ class SeparateValues : public testing::Test {
 };
 
 TEST_F(SeparateValues, TheFormatWaitsForItsFeatureVersionAndOldRecordsStayReadable) {
-  Upgrade(raft::feature::kSeparateValues - 1);
+  Upgrade(feature::kSeparateValues - 1);
   EnableHistory();
   const raft::Index old = PutAndFlush('a');
   EXPECT_EQ(engine_->values->family(), nullptr);

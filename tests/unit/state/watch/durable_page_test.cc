@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "storage/state/commands/features.h"
 #include "storage/state/counting_state.h"
 #include "storage/state/watch/saved_changes.h"
 #include "storage/state/watch/watch_page.h"
@@ -75,7 +76,7 @@ class DurablePage : public CommandTest {
 
   void SetUp() override {
     CommandTest::SetUp();
-    SetFeatureVersion(raft::feature::kHistory);
+    SetFeatureVersion(feature::kHistory);
     ASSERT_EQ(Do(PutCommand("h/old", "0")), 2U);
     wire::Command enable;
     enable.mutable_change_history()->set_enable("h/");
