@@ -61,6 +61,9 @@ raft::Duration TakePromise(std::uint64_t micros) {
   return raft::Duration(std::min(micros, kMost));
 }
 
+// No log gets this far. One that started here could wrap around to index 0.
+constexpr raft::Index kImpossibleIndex = raft::Index{1} << 63;
+
 // Nothing if the body is not exactly that many entries.
 std::optional<std::vector<raft::Entry>> TakeEntries(std::string_view body, std::size_t count) {
   if (count > body.size() / storage::kEntryHeaderBytes) return std::nullopt;
@@ -108,6 +111,7 @@ std::optional<raft::MessageBody> TakeAppend(const peer::Append& from, raft::Term
   if (from.has_anchor()) append.anchor = Take(from.anchor());
   raft::Position last = append.previous;
   if ((last.index == 0 && last.term != 0) || last.term > term) return std::nullopt;
+  if (last.index >= kImpossibleIndex) return std::nullopt;
   for (const raft::Entry& entry : append.entries) {
     if (entry.index != last.index + 1 || entry.term < last.term || entry.term > term) {
       return std::nullopt;
@@ -176,6 +180,7 @@ std::optional<raft::MessageBody> TakeBody(const peer::RaftMessage& from, std::st
       const auto& offer = from.snapshot_offer();
       const raft::Position position = Take(offer.position());
       if (position.index == 0 || position.term > from.term()) return std::nullopt;
+      if (position.index >= kImpossibleIndex) return std::nullopt;
       return raft::SnapshotOffer{offer.snapshot(), position};
     }
     case peer::RaftMessage::kReadIndexRequest:

@@ -438,6 +438,9 @@ TEST(PeerCodec, WhatNoCorrectPeerSendsIsRefused) {
   EXPECT_TRUE(Decodes(raft::SnapshotOffer{1, {5, 11}}));
   EXPECT_FALSE(Decodes(raft::SnapshotOffer{1, {5, 12}}));
   EXPECT_FALSE(Decodes(raft::SnapshotOffer{1, {0, 0}}));
+  constexpr raft::Position kBeforeOverflow{~raft::Index{0}, 11};
+  EXPECT_FALSE(Decodes(raft::SnapshotOffer{1, kBeforeOverflow}));
+  EXPECT_FALSE(Decodes(append(kBeforeOverflow, {11})));
 }
 
 TEST(PeerCodec, EntriesThatDoNotFollowOneAnotherAreRefused) {
