@@ -54,7 +54,7 @@ class Pod:
         return path
 
     def environment(self) -> dict[str, str]:
-        fields = {"metadata.namespace": NAMESPACE, "status.podIPs": ",".join(self.sandbox.addresses)}
+        fields = {"metadata.namespace": NAMESPACE}
         values = {"PATH": f"/programs:{os.defpath}", "HOSTNAME": self.name}
         for variable in self.container["env"]:
             source = variable.get("valueFrom", {})
