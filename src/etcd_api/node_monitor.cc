@@ -53,8 +53,7 @@ void NodeMonitor::Confirm(Requirements requirements, Done done) {
     history_read_.Then([this, done](const Result<HistoryPage>& page) {
       if (page) LearnHistory(page->certificate.applied_index, page->status);
       if (keys_) return done({});
-      const bool off = page || page.error().code == ErrorCode::kUnsupported;
-      done(tl::make_unexpected(off ? HistoryOffStatus() : ToStatus(page.error())));
+      done(tl::make_unexpected(page ? HistoryOffStatus() : ToStatus(page.error())));
     });
   });
 }

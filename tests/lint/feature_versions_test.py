@@ -17,12 +17,15 @@ GATE = re.compile(r"FeatureGate<\s*(?:storage::)?feature::k\w+\s*>")  # the comp
 VERSION = r"\w*(?:feature_version|features)_?(?:\(\))?"
 COMPARISON = r"\s*(?:[<>]=?|[=!]=)\s*"
 NUMBER = r"\b[1-9]\d*U?\b"  # 0 stands for an unknown version
+# Any constant except the newest version, the minimum and the template parameter of a gate.
+CONSTANT = r"(?:\w+::)*\bk(?!(?:Min|MinNode)?FeatureVersion\b|Version\b)[A-Z]\w*"
+GATED_CONSTANT = re.compile(r"\b(k\w+) =\s*(?:storage::)?FeatureGate<")
 UNGATED = re.compile(
     "|".join(
         (
             r"\bfeature::k\w+",
             r"\bnamespace\s+(?:\w+\s*=\s*)?[\w:]*\bfeature\b",
-            rf"\b{VERSION}{COMPARISON}{NUMBER}",
+            rf"\b{VERSION}{COMPARISON}(?:{NUMBER}|{CONSTANT})",
             rf"{NUMBER}{COMPARISON}[\w.()>-]*?\b{VERSION}(?!\w)",
             rf"\bHas\({NUMBER}\)",
         )
@@ -33,7 +36,8 @@ TABLE_ROW = re.compile(r"^\| (\d+)\.(\d+)\.\d+ \| (\d+) \|", re.MULTILINE)
 
 def ungated_versions(source: str) -> list[str]:
     """Returns each use of a particular feature version that does not go through storage::FeatureGate."""
-    return UNGATED.findall(GATE.sub("", COMMENT.sub("", source)))
+    gated = tuple(GATED_CONSTANT.findall(source))
+    return [use for use in UNGATED.findall(GATE.sub("", COMMENT.sub("", source))) if not use.endswith(gated)]
 
 
 def number_in(file: str, name: str) -> int:
@@ -73,6 +77,8 @@ class OldVersions(unittest.TestCase):
             "namespace feature = storage::feature;",
             "using namespace storage::feature;",
             "core.configuration().feature_version >= 16",
+            "peer_features_ >= kKnowsPings",
+            "hello.feature_version() < wire::kHistoryVersion",
             "hello.cluster_feature_version() < 8U",
             "peer_features_ == 5",
             "11 <= core.configuration().feature_version",

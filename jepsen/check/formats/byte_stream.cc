@@ -32,7 +32,8 @@ bool ByteStream::Line(std::string_view& line) {
     }
     searched = end_ - begin_;
     if (searched > kMaxLineBytes) {
-      error_ = "line " + std::to_string(line_number_) + " is longer than " + std::to_string(kMaxLineBytes >> 20) + " MiB";
+      error_ = "line " + std::to_string(line_number_) + " is longer than " +
+               std::to_string(kMaxLineBytes >> 20) + " MiB";
       return false;
     }
     if (!Fill()) break;
@@ -83,7 +84,7 @@ bool ByteStream::Fill() {
   if (zero != std::string_view::npos) {
     const auto newlines = std::count(buffer_.data(), buffer_.data() + zero, '\n');
     error_ = "line " + std::to_string(line_number_ + static_cast<std::uint64_t>(newlines)) +
-             " has a zero byte: if the file is UTF-16, convert it with iconv -f UTF-16 -t UTF-8 "
+             " has a zero byte: if the file is UTF-16, convert it with iconv -f UTF-16LE -t UTF-8 "
              "(or -f UTF-16BE if it is big-endian)";
   }
   end_ += got;

@@ -88,7 +88,7 @@ class Queues {
     auto later = std::partition_point(queue.acquired.begin(), queue.acquired.end(),
                                       [&](Position at) { return Op(at).invoked <= op.queued; });
     for (; later != queue.acquired.end() && Op(*later).invoked < op.returned; ++later) {
-      if (Op(*later).deadline == kNever) continue;  // clients of earlier releases do not queue
+      if (Op(*later).deadline == kNever) continue;  // it took the key without queueing
       const bool first = op.ok() ? Token(*later) < Token(waiter)
                                  : Op(*later).returned < std::min(op.deadline, op.returned);
       if (first) return *later;

@@ -31,6 +31,15 @@ void ReplyWithMembers(const Exchange& exchange, const MemberList& list) {
   exchange.Reply(response);
 }
 
+// The leader lacks the URL of a member that it has never been connected to.
+MemberList WithKnownUrls(MemberList list, const MemberList& local) {
+  for (MemberInfo& member : list.members) {
+    const auto known = std::ranges::find(local.members, member.id, &MemberInfo::id);
+    if (known != local.members.end() && member.etcd_url.empty()) member.etcd_url = known->etcd_url;
+  }
+  return list;
+}
+
 void ReplyWithLeadersMembers(const ExchangePtr& exchange, MemberList local) {
   auto options = exchange->options<CallOptions>();
   options.node = local.leader;
@@ -39,7 +48,7 @@ void ReplyWithLeadersMembers(const ExchangePtr& exchange, MemberList local) {
   exchange->client().AsyncListMembers(
       options, [exchange, local = std::move(local)](const Result<MemberList>& list) {
         const bool newer = list && list->index >= local.index;
-        ReplyWithMembers(*exchange, newer ? *list : local);
+        ReplyWithMembers(*exchange, newer ? WithKnownUrls(*list, local) : local);
       });
 }
 

@@ -63,7 +63,6 @@ class WritePath {
   // Rejects all writes that have not been proposed yet, now and later, with kShuttingDown.
   void Stop() { stopped_ = true; }
   bool stopped() const { return stopped_; }
-  // True while writes wait in the throttle, which the leader's own commands overtake.
 
   // Records the core's commit index. `by` is the node whose acknowledgement has just arrived.
   void RecordCommit(raft::Time now, raft::NodeId by);

@@ -4,7 +4,6 @@
 
 #include <utility>
 
-#include "client/common/denial.h"
 #include "client/common/user_name.h"
 #include "client/proto/limits.h"
 #include "client/tls/password.h"
@@ -12,6 +11,7 @@
 #include "src/server/auth/authorizer.h"
 #include "src/server/auth/catch_up.h"
 #include "src/server/auth/certificate_authentication.h"
+#include "src/server/auth/denial.h"
 #include "src/server/net/connection.h"
 #include "src/server/protocol/errors.h"
 

@@ -5,8 +5,8 @@
 #include <cstddef>
 #include <utility>
 
-#include "client/common/denial.h"
 #include "client/tls/password.h"
+#include "src/server/auth/denial.h"
 #include "src/server/protocol/errors.h"
 
 namespace quorate::server {

@@ -4,9 +4,9 @@
 
 #include <string_view>
 
-namespace quorate {
+namespace quorate::server {
 
 inline constexpr std::string_view kAuthenticationRequiredText = "authentication required";
 inline constexpr std::string_view kAuthenticationFailedText = "authentication failed";
 
-}  // namespace quorate
+}  // namespace quorate::server
