@@ -58,7 +58,7 @@ if(QUORATE_FUZZ)
   set(TRANSCODER src/etcd_api/gateway/json_reader.cc src/etcd_api/gateway/json_writer.cc src/etcd_api/gateway/schema.cc
       src/format/base64.cc src/format/escape.cc)
   list(TRANSFORM TRANSCODER PREPEND ${PROJECT_SOURCE_DIR}/)
-  quorate_fuzz(etcd_json LIBRARIES quorate_proto nlohmann_json::nlohmann_json SOURCES ${TRANSCODER})
+  quorate_fuzz(etcd_json LIBRARIES quorate_proto nlohmann_json::nlohmann_json OpenSSL::Crypto SOURCES ${TRANSCODER})
 else()
   quorate_fuzz(etcd_json ROUNDS 100000 LIBRARIES quorate_etcd_api)
 endif()
