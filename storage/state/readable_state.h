@@ -60,7 +60,7 @@ class ReadableState {
   virtual Result<std::optional<SharedRecord>> GetShared(std::string_view key,
                                                         bool with_value) const;
   // Like GetShared() without the value, but any value above SharedRecord::kMaxHeadLookupBytes may
-  // stay unread. The record must therefore not be passed to a write.
+  // stay unread. The record must therefore not reach the history.
   virtual Result<std::optional<SharedRecord>> GetHead(std::string_view key) const {
     return GetShared(key, /*with_value=*/false);
   }

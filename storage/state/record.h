@@ -13,7 +13,8 @@ struct RecordHead {
   std::uint64_t owner = 0;        // the session that the key is attached to, or 0
   std::uint64_t deadline_us = 0;  // when the key expires on the cluster clock, or 0
   // Only keys with history keep these two across writes. Any other record is read with
-  // create_index = mod_index and version = 1. ChangeRecorder sets both, so commands need not.
+  // create_index = mod_index and version = 1, which is where its history would begin, and which no
+  // reply may show. ChangeRecorder sets both, so commands need not.
   raft::Index create_index = 0;
   std::uint64_t version = 0;
   std::uint64_t lease = 0;  // the lease that the key is attached to, or 0

@@ -280,7 +280,7 @@ void BurstGenerator::FillRangeTransaction(wire::RangeTransaction& transaction) {
       if (update.update() == wire::RangePut::TOUCH) update.set_ttl_us(wire::kMaxKeyTtlUs);
     } else {
       wire::RangePut& put = *part.mutable_put();
-      put.set_key(Key(first + left));
+      put.set_key(Key(first + (OneIn(40) ? 1 : left)));
       put.set_keep_value(kind == 2);
       if (kind == 3) put.set_value(Value());
       if (OneIn(10)) put.set_lease(1 + Below(kContendedLeases));

@@ -52,6 +52,13 @@ std::string CommandGenerator::Key() {
                              std::string(wire::kMaxKeyBytes, '\xff')});
 }
 
+std::string CommandGenerator::KeyToUpdate() {
+  for (const auto& [key, record] : model_.keys()) {
+    if (record.head.owner != 0 && OneIn(2)) return key;
+  }
+  return Key();
+}
+
 std::string CommandGenerator::Value() {
   if (OneIn(3)) return std::to_string(static_cast<std::int64_t>(Number(Below(5))));
   if (OneIn(8)) return OneOf<std::string>({"", "9223372036854775807", "9223372036854775808", "+1"});
@@ -105,6 +112,8 @@ wire::Command CommandGenerator::Command() {
   if (OneIn(6)) {
     FillSessionOperation(command);
     if (OneIn(40)) AddSession(command);
+  } else if (OneIn(10)) {
+    FillWriteOfAttachedKey(command);
   } else {
     FillOperation(command);
     if (OneIn(3)) AddSession(command);
@@ -145,6 +154,33 @@ void CommandGenerator::FillOperation(wire::Command& command) {
     command.mutable_verify()->set_first(OneIn(2) ? "" : "k" + Key());
     command.mutable_verify()->set_last(OneIn(2) ? "" : OneOf<std::string>({"k", "r", "s"}) + Key());
   }  // else the command is empty
+}
+
+// Attaches a key, or updates one that is attached.
+void CommandGenerator::FillWriteOfAttachedKey(wire::Command& command) {
+  const std::string key = KeyToUpdate();
+  const auto record = model_.keys().find(key);
+  if (record == model_.keys().end() || record->second.head.owner == 0) {
+    command.mutable_put()->set_key(key);
+    command.mutable_put()->set_value("1");
+    command.mutable_put()->set_attach(true);
+    return AddSession(command);
+  }
+  const std::uint64_t kind = Below(8);
+  if (kind == 0) return command.mutable_increment()->set_key(key);
+  if (kind == 1) return command.mutable_append()->set_key(key);
+  if (kind == 2) return command.mutable_transaction()->add_then()->mutable_append()->set_key(key);
+  if (kind == 3) {
+    wire::CompareAndSet& set = *command.mutable_compare_and_set();
+    set.set_key(key);
+    set.set_mod_index(ModIndex(key));
+    return set.set_keep_ttl(true);
+  }
+  wire::RangePut& put = *command.mutable_range_transaction()->add_then()->mutable_put();
+  put.set_key(key);
+  put.set_keep_lease(kind == 4);
+  put.set_keep_expiry(kind == 5);
+  if (kind > 5) put.set_update(kind == 6 ? wire::RangePut::INCREMENT : wire::RangePut::APPEND);
 }
 
 void CommandGenerator::FillSessionOperation(wire::Command& command) {
@@ -188,10 +224,10 @@ void CommandGenerator::FillSingle(Message& message) {
     message.mutable_delete_()->set_key(Key());
     message.mutable_delete_()->set_return_previous(OneIn(2));
   } else if (kind == 7) {
-    message.mutable_increment()->set_key(Key());
+    message.mutable_increment()->set_key(KeyToUpdate());
     message.mutable_increment()->set_by(static_cast<std::int64_t>(Number(OneOf({kHalf - 1, 2UL}))));
   } else if (kind == 8) {
-    message.mutable_append()->set_key(Key());
+    message.mutable_append()->set_key(KeyToUpdate());
     message.mutable_append()->set_value(OneIn(8) ? std::string(wire::kMaxValueBytes, 'a')
                                                  : Value());
   } else {
@@ -201,7 +237,7 @@ void CommandGenerator::FillSingle(Message& message) {
 }
 
 void CommandGenerator::Fill(wire::CompareAndSet& set) {
-  set.set_key(Key());
+  set.set_key(KeyToUpdate());
   set.set_value(Value());
   set.set_attach(OneIn(5));
   if (OneIn(4)) set.set_ttl_us(Ttl());

@@ -32,6 +32,8 @@ class CommandGenerator {
   // Returns `usual` most of the time, and otherwise 0, 1, 2^63 or 2^64-1.
   std::uint64_t Number(std::uint64_t usual);
   std::string Key();
+  // Often a key that is attached to a session.
+  std::string KeyToUpdate();
   std::string Value();
   std::string User();
   std::uint64_t Ttl();
@@ -44,6 +46,7 @@ class CommandGenerator {
   wire::Command BurstCommand(raft::Index index);
   wire::Command Command();
   void FillOperation(wire::Command& command);
+  void FillWriteOfAttachedKey(wire::Command& command);
   void FillSessionOperation(wire::Command& command);
   template <typename Message>
   void FillSingle(Message& message);
@@ -70,6 +73,9 @@ class CommandGenerator {
   void Fill(wire::ChangeHistory& change);
   void Fill(wire::GrantLease& grant);
   void Fill(wire::RangeTransaction& transaction);
+  void FillBlindPuts(wire::RangeTransaction& transaction);
+  void FillWritesOfOneKey(wire::RangeTransaction& transaction);
+  void FillUsesOfLongestValue(wire::RangeTransaction& transaction);
   void FillBranches(wire::RangeTransaction& transaction, int depth);
   void Fill(wire::KeyRange& range);
   void Fill(wire::RangeCompare& compare);

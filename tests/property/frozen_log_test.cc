@@ -104,14 +104,13 @@ void Freeze(const NamedLog& log, FrozenLogFile& file) {
 }
 
 void FreezeNewestVersion() {
-  const std::uint32_t first =
-      raft::kFeatureVersion == kFirstFileVersion ? 1 : raft::kFeatureVersion;
+  constexpr std::uint32_t kPrevious = raft::kFeatureVersion - 1;
   FrozenLogFile file = FrozenLogFile::ForWriting(FileOf(raft::kFeatureVersion));
-  for (std::uint32_t version = first; version <= raft::kFeatureVersion; ++version) {
+  for (const std::uint32_t version : {kPrevious, raft::kFeatureVersion}) {
     for (const NamedLog& log : ScriptedLogs(version)) Freeze(log, file);
   }
   for (std::uint64_t seed = 1; seed <= kGeneratedLogs; ++seed) {
-    Freeze(GeneratedLog(seed, first - 1), file);
+    Freeze(GeneratedLog(seed, kPrevious), file);
   }
   ASSERT_TRUE(file.Close());
 }

@@ -7,7 +7,9 @@
 #include <set>
 #include <string>
 
+#include "client/proto/duplicate_keys.h"
 #include "storage/state/commands/features.h"
+#include "storage/state/ranges/command_parts.h"
 #include "tests/property/command_generator.h"
 
 namespace quorate::property::generator_test {
@@ -41,19 +43,48 @@ void CountRangeParts(const wire::RangeTransaction& transaction,
   }
 }
 
+void CountRulesOfVersion23(const wire::Command& command, const storage::Applied& answer,
+                           const Keys& before, const Keys& after, Reached& reached) {
+  const wire::RangeTransaction& ranges = command.range_transaction();
+  const bool done = answer.outcome == Outcome::kDone && !answer.repeated;
+  const bool reads_past = storage::AnyPart(ranges, [](const auto& part) { return !!part.as_of; });
+  reached.Count("a version without history", command.has_range_transaction() && !reads_past &&
+                                                 answer.outcome == Outcome::kNoHistory);
+  reached.Count("a key is written twice", done && wire::HasDuplicateKey(ranges));
+  reached.Count("blind puts", done && ranges.blind() && ranges.then_size() > 1);
+  std::size_t compared_bytes = 0;
+  for (const wire::RangeCompare& compare : ranges.compare()) {
+    const auto found = before.find(compare.range().first());
+    if (found != before.end()) compared_bytes += found->second.value->size();
+  }
+  reached.Count("named keys exceed the visited bytes",
+                done && compared_bytes > wire::kMaxVisitedBytes);
+  const bool keeps_session = std::ranges::any_of(after, [&](const auto& one) {
+    const storage::RecordHead& head = one.second.head;
+    return head.mod_index == answer.index && head.owner != 0 && head.owner != answer.index &&
+           head.owner != command.session().id();
+  });
+  reached.Count("a single write keeps a session",
+                keeps_session && !command.has_transaction() && !command.has_range_transaction());
+  reached.Count("a range transaction keeps a session", keeps_session && ranges.then_size() > 0);
+}
+
 // Applies one entry, and notes what it did.
 void Step(const raft::Entry& entry, StateModel& model, Reached& reached) {
+  const Keys keys_before = model.keys();
   const storage::HistoryStatus before = model.history().status();
-  const std::size_t keys = model.keys().size();
+  const std::size_t keys = keys_before.size();
   const std::uint64_t result_bytes = model.idempotency().bytes();
   const storage::Applied answer = model.Apply(entry);
   reached.outcomes.insert(answer.outcome);
   reached.Count("an unannounced write", answer.outcome == Outcome::kUnannounced);
   wire::Command command;
-  if (entry.kind != raft::EntryKind::kCommand || answer.outcome != Outcome::kDone ||
+  if (entry.kind != raft::EntryKind::kCommand ||
       !command.ParseFromString(std::string(entry.data.view()))) {
     return;
   }
+  CountRulesOfVersion23(command, answer, keys_before, model.keys(), reached);
+  if (answer.outcome != Outcome::kDone) return;
   reached.executed.insert(command.operation_case());
   reached.Count("an announced write", command.notice() != 0 && !model.global().prefixes.empty());
   reached.Count("a repeated opening", command.has_opening() && answer.repeated);

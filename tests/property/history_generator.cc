@@ -59,6 +59,9 @@ raft::Index CommandGenerator::PastIndex() {
 }
 
 void CommandGenerator::Fill(wire::RangeTransaction& transaction) {
+  if (OneIn(15)) return FillBlindPuts(transaction);
+  if (OneIn(12)) return FillWritesOfOneKey(transaction);
+  if (OneIn(12)) return FillUsesOfLongestValue(transaction);
   if (!OneIn(25)) return FillBranches(transaction, 1);
   if (OneIn(3)) {
     wire::RangeTransaction* inner = &transaction;
@@ -78,7 +81,48 @@ void CommandGenerator::Fill(wire::RangeTransaction& transaction) {
   }
 }
 
+void CommandGenerator::FillBlindPuts(wire::RangeTransaction& transaction) {
+  transaction.set_blind(true);
+  for (std::uint64_t left = Below(12); left > 0; --left) {
+    wire::RangePut& put = *transaction.add_then()->mutable_put();
+    if (OneIn(40)) Fill(put);
+    put.set_key(Key());
+    put.set_value(Value());
+    if (OneIn(8)) put.set_ttl_us(Ttl());
+  }
+}
+
+void CommandGenerator::FillWritesOfOneKey(wire::RangeTransaction& transaction) {
+  const std::string key = KeyToUpdate();
+  for (std::uint64_t left = 2 + Below(4); left > 0; --left) {
+    wire::RangeOperation& part = *transaction.add_then();
+    if (OneIn(2)) {
+      Fill(*part.mutable_put());
+      part.mutable_put()->set_key(key);
+      continue;
+    }
+    if (OneIn(2)) part.mutable_delete_()->set_return_previous(OneIn(2));
+    wire::KeyRange& range = part.has_delete_() ? *part.mutable_delete_()->mutable_range()
+                                               : *part.mutable_read()->mutable_range();
+    range.set_first(key);
+    if (OneIn(3)) range.set_last(key + '\xff');
+  }
+}
+
+// These visit more bytes than the limit allows a transaction with ranges or with more parts.
+void CommandGenerator::FillUsesOfLongestValue(wire::RangeTransaction& transaction) {
+  const auto longest = std::ranges::max_element(
+      model_.keys(), {}, [](const auto& one) { return one.second.value->size(); });
+  if (longest == model_.keys().end()) return;
+  for (std::uint64_t left = wire::kMaxTransactionParts + Below(2); left > 0; --left) {
+    wire::RangeCompare& compare = *transaction.add_compare();
+    compare.mutable_range()->set_first(longest->first);
+    compare.set_mod_index(longest->second.head.mod_index);
+  }
+}
+
 void CommandGenerator::FillBranches(wire::RangeTransaction& transaction, int depth) {
+  transaction.set_blind(OneIn(200));
   for (std::uint64_t left = Below(3); left > 0; --left) Fill(*transaction.add_compare());
   for (std::uint64_t left = Below(depth == 1 ? 7 : 4); left > 0; --left) {
     wire::RangeOperation& part = OneIn(2) ? *transaction.add_otherwise() : *transaction.add_then();
@@ -138,7 +182,7 @@ bool CommandGenerator::UsesRangeUpdates() {
 }
 
 void CommandGenerator::Fill(wire::RangePut& put) {
-  put.set_key(Key());
+  put.set_key(OneIn(3) ? KeyToUpdate() : Key());
   put.set_return_previous(OneIn(3));
   if (UsesRangeUpdates()) {
     if (OneIn(2)) put.set_key("k1");  // so that several operations meet

@@ -40,6 +40,7 @@ struct Records {
 // What the parts of a range transaction do. The visit limits bound the sums.
 struct RangeParts {
   std::uint64_t count = 0;
+  Records limit;  // on each of the sums
   std::uint64_t cursors = 0;
   Records visited;
   Records kept;      // values that a put writes again
@@ -192,7 +193,7 @@ void WorkBound::AddTransaction(const wire::Transaction& transaction) {
 void WorkBound::AddVisit(const storage::Part& part, RangeParts& parts) const {
   const bool past = part.as_of.has_value();
   ++parts.count;
-  parts.visited.Add(part.last ? Visit() : One(part.key), Visit());
+  parts.visited.Add(part.last ? Visit() : One(part.key), parts.limit);
   if (part.last || past) ++parts.cursors;
   parts.reads_past = parts.reads_past || past;
   parts.scans_past = parts.scans_past || (past && part.last);
@@ -203,32 +204,39 @@ void WorkBound::AddRangePart(const storage::Part& part, RangeParts& parts) {
     const wire::RangePut& put = *part.range_put;
     const Records record = One(put.key());
     ++parts.count;
-    parts.visited.Add(record, Visit());
+    if (!part.blind || facts_.history.Covers(put.key())) parts.visited.Add(record, parts.limit);
     const wire::RangePut::Update update = put.update();
     if (put.keep_value() || update == wire::RangePut::APPEND || update == wire::RangePut::TOUCH) {
-      parts.kept.Add(record, Visit());
+      parts.kept.Add(record, parts.limit);
     }
     // A later delete may visit both the stored record and the staged one.
-    if (storage::IsUpdate(put)) parts.visited.Add(record, Visit());
-    if (facts_.history.Covers(put.key())) parts.replaced.Add(record, Visit());
+    if (storage::IsUpdate(put)) parts.visited.Add(record, parts.limit);
+    if (facts_.history.Covers(put.key())) parts.replaced.Add(record, parts.limit);
     if (put.lease() != 0) FindLeases(1);
     WriteNames(record, storage::IsUpdate(put) || put.keep_expiry() || put.attach() ? 5 : 4);
     work_.Write(0, put.value().size());
   } else if (part.verb == storage::Part::kDelete) {
     AddVisit(part, parts);
     parts.deletes_range = parts.deletes_range || part.last;
-    if (facts_.history.Covers(part.key)) parts.replaced.Add(One(part.key), Visit());
+    if (facts_.history.Covers(part.key)) parts.replaced.Add(One(part.key), parts.limit);
     WriteNames(One(part.key), 3);
   } else {
     AddVisit(part, parts);
     // A read may also visit a staged write, or an earlier version.
-    if (part.verb == storage::Part::kRead) parts.visited.Add(One(part.key), Visit());
+    if (part.verb == storage::Part::kRead) parts.visited.Add(One(part.key), parts.limit);
   }
 }
 
 // Counts the parts of both branches.
 void WorkBound::AddRangeTransaction(const wire::RangeTransaction& transaction) {
   RangeParts parts;
+  parts.limit = Visit();
+  if (storage::NamesFewKeys(transaction)) {
+    parts.limit.key_bytes =
+        std::max(parts.limit.key_bytes, wire::kMaxTransactionParts * limits_.key_bytes);
+    parts.limit.bytes = std::max(
+        parts.limit.bytes, wire::kMaxTransactionParts * (limits_.key_bytes + limits_.value_bytes));
+  }
   storage::ForEachPart(transaction, [&](const storage::Part& part) { AddRangePart(part, parts); });
   Read(parts.visited);
   work_.Read(2 * parts.cursors, 0);

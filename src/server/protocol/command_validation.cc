@@ -349,7 +349,7 @@ Validation<wire::Error> Validate(const wire::RangeTransaction& transaction) {
   if (valid) return {};
   const storage::ShapeError& error = valid.error();
   return tl::make_unexpected(
-      MakeError(error.code, error.cause, error.message, OverLimit{error.size, error.limit}));
+      MakeError(error.code, error.message, OverLimit{error.size, error.limit}));
 }
 
 Validation<wire::Error> Validate(const wire::ChangeHistory& change) {

@@ -91,6 +91,16 @@ wire::Error BelowFloorError(raft::Index floor, const Request& request) {
       BelowFloor{floor});
 }
 
+wire::Error NoHistoryError(const storage::HistoryStatus& history, const Request& request) {
+  wire::Error error = history.enabled ? OutsideHistoryPrefix() : HistoryIsOff();
+  if (request.operation->command == wire::Command::kRangeTransaction) {
+    error.mutable_message()->append(
+        ". A key without history has no version and no creation index, but you can compare or sort "
+        "by its index. No changes were made");
+  }
+  return error;
+}
+
 wire::Error SessionError(const storage::Applied& applied, const Request& request) {
   using storage::Outcome;
   const std::uint64_t number = applied.have;
@@ -226,7 +236,7 @@ wire::Error WriteError(const storage::Applied& applied, const Request& request,
                                    number),
                        NotCaughtUp{number, 0});
     case Outcome::kNoHistory:
-      return history.enabled ? OutsideHistoryPrefix() : HistoryIsOff();
+      return NoHistoryError(history, request);
     case Outcome::kOtherPrefix:
       return MakeError(wire::INVALID,
                        "history is already on for another prefix, which `quorate history status` "

@@ -2,11 +2,13 @@
 
 #include <algorithm>
 #include <cstddef>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "client/proto/duplicate_keys.h"
 #include "client/proto/limits.h"
 #include "storage/state/commands/range_put.h"
 #include "storage/state/ranges/gap_skipping_state.h"
@@ -32,9 +34,10 @@ Checked<> CheckResultSize(std::size_t bytes) {
 // Writes are only staged until Commit(), so the reader always sees the state before the command.
 class RangeExecution {
  public:
-  RangeExecution(const MutationContext& context, const HistoryStatus& history)
+  RangeExecution(const MutationContext& context, const HistoryStatus& history, bool blind)
       : context_(context),
         history_(history),
+        blind_(blind),
         state_(context.keys),
         reader_(state_, context.index - 1, history, context.visits,
                 context.features.Has(feature::kBoundedWork)),
@@ -51,16 +54,23 @@ class RangeExecution {
   Checked<> Run(const wire::RangeDelete& deletion, wire::RangeOperationResult& result);
   Checked<> Run(const wire::RangeRead& read, wire::RangeOperationResult& result);
   Checked<> Change(const wire::RangePut& put, StagedWrite& key, wire::RangeOperationResult& result);
+  Checked<std::optional<SharedRecord>> ReadReplaced(const wire::RangePut& put) const;
+  Checked<> Revisit(std::string_view key, const StagedWrite& staged) const;
+  template <typename Visit>
+  Checked<> ForEachAfterWrites(const wire::KeyRange& range, bool with_values, const Visit& visit);
   Checked<> Select(const wire::RangeRead& read, RangeSelector& selector);
   Checked<> AddItem(std::string key, Record record, wire::RangeOperationResult& result);
 
   const MutationContext& context_;
   const HistoryStatus& history_;
+  const bool blind_;
+  const bool one_transaction_ = context_.features.Has(feature::kOneTransaction);
+  const bool known_versions_ = context_.features.Has(feature::kKnownVersions);
   const GapSkippingState state_;
   const RangeReader reader_;
   StagedWrites staged_;
   ResultSize size_;
-  bool has_updates_ = false;    // only from then on can a write meet a key that was put before
+  bool has_updates_ = false;    // see Run() of a delete
   std::size_t item_bytes_ = 0;  // a lower bound on the size of the encoded result
 };
 
@@ -70,8 +80,8 @@ Checked<bool> RangeExecution::AllHold(const wire::RangeTransaction& transaction)
   bool all = true;
   for (const wire::RangeCompare& compare : transaction.compare()) {
     if (!all && !compare.has_number()) continue;
-    Checked<bool> holds =
-        context_.pricer.Visit(UsesValues(compare), [&] { return Evaluate(compare, reader_); });
+    Checked<bool> holds = context_.pricer.Visit(
+        UsesValues(compare), [&] { return Evaluate(compare, reader_, known_versions_); });
     if (!holds) return holds;
     all = all && *holds;
   }
@@ -99,23 +109,50 @@ Checked<> RangeExecution::Run(const wire::RangeOperation& operation,
 
 Checked<> RangeExecution::Run(const wire::RangePut& put, wire::RangeOperationResult& result) {
   has_updates_ = has_updates_ || IsUpdate(put);
-  if (StagedWrite* const staged = has_updates_ ? staged_.Find(put.key()) : nullptr) {
-    context_.visits.Spend(put.key().size() + staged->value().size());
-    QUORATE_RETURN_IF_ERROR(context_.visits.Check());
+  if (StagedWrite* const staged = staged_.Find(put.key())) {
+    if (!blind_) QUORATE_RETURN_IF_ERROR(Revisit(put.key(), *staged));
     return Change(put, *staged, result);
   }
-  Checked<std::optional<SharedRecord>> found = reader_.Get(put.key(), UsesValues(put));
+  Checked<std::optional<SharedRecord>> found = ReadReplaced(put);
   if (!found) return Forward(found);
   StagedWrite write{.previous = *std::move(found)};
   if (write.previous) write.head = write.previous->head;
   QUORATE_RETURN_IF_ERROR(Change(put, write, result));
+  // Only named keys can exceed the limit. Their old and new values must not both stay in memory.
+  if (context_.visits.bytes() > context_.limits.visited_bytes) write.ReleasePrevious();
   if (write.head) staged_.Add(put.key(), std::move(write));
+  return {};
+}
+
+// A blind put takes a key without history for absent.
+Checked<std::optional<SharedRecord>> RangeExecution::ReadReplaced(const wire::RangePut& put) const {
+  const auto get = [&] { return reader_.Get(put.key(), UsesValues(put)); };
+  if (!one_transaction_ || !NeedsOnlyOldHead(put) || history_.Covers(put.key())) return get();
+  if (blind_) return std::nullopt;
+  return context_.pricer.Visit(/*with_values=*/false, get);
+}
+
+Checked<> RangeExecution::Revisit(std::string_view key, const StagedWrite& staged) const {
+  const bool counts_value = staged.head || !one_transaction_;
+  context_.visits.SpendOnNamedKey(key.size() + (counts_value ? staged.value().size() : 0));
+  return context_.visits.Check();
+}
+
+// As in a plain transaction, a named key that has a write is not read again.
+template <typename Visit>
+Checked<> RangeExecution::ForEachAfterWrites(const wire::KeyRange& range, bool with_values,
+                                             const Visit& visit) {
+  const bool is_named = one_transaction_ && !range.has_last();
+  const StagedWrite* const staged = is_named ? staged_.Find(range.first()) : nullptr;
+  if (staged == nullptr) return staged_.ForEach(reader_, range, with_values, std::cref(visit));
+  QUORATE_RETURN_IF_ERROR(Revisit(range.first(), *staged));
+  if (staged->head) visit(range.first(), *staged->head, staged->value());
   return {};
 }
 
 Checked<> RangeExecution::Change(const wire::RangePut& put, StagedWrite& key,
                                  wire::RangeOperationResult& result) {
-  result.set_count(key.head ? 1 : 0);
+  result.set_count(key.head && !blind_ ? 1 : 0);
   std::optional<Record> replaced;
   if (key.head && put.return_previous())
     replaced = Record{*key.head, std::string(key.value().text())};
@@ -125,10 +162,12 @@ Checked<> RangeExecution::Change(const wire::RangePut& put, StagedWrite& key,
 
 Checked<> RangeExecution::Run(const wire::RangeDelete& deletion,
                               wire::RangeOperationResult& result) {
+  // In earlier feature versions, only an update lets a delete meet a put.
+  const bool merges = one_transaction_ ? staged_.MayHavePutIn(deletion.range()) : has_updates_;
   Checked<> added;
   const auto stage = [&](std::string_view key, const RecordHead& head, ValueView value) {
     if (!added) return false;
-    StagedWrite* const staged = has_updates_ ? staged_.Find(key) : nullptr;
+    StagedWrite* const staged = merges ? staged_.Find(key) : nullptr;
     // An earlier delete may have covered the key too.
     if (staged == nullptr && !staged_.AddDeletion(key, head, value)) return true;
     result.set_count(result.count() + 1);
@@ -139,20 +178,26 @@ Checked<> RangeExecution::Run(const wire::RangeDelete& deletion,
     return added.has_value();
   };
   const bool with_values = deletion.return_previous();
-  QUORATE_RETURN_IF_ERROR(has_updates_
-                              ? staged_.ForEach(reader_, deletion.range(), with_values, stage)
-                              : reader_.ForEach(deletion.range(), with_values, stage));
+  QUORATE_RETURN_IF_ERROR(merges
+                              ? ForEachAfterWrites(deletion.range(), with_values, stage)
+                              : reader_.ForEach(deletion.range(), with_values, std::cref(stage)));
   return added;
 }
 
 Checked<> RangeExecution::Select(const wire::RangeRead& read, RangeSelector& selector) {
   const bool with_values = ScansValues(read);
+  bool lacks_version = false;
   const auto add = [&](std::string_view key, const RecordHead& head, ValueView value) {
+    lacks_version = lacks_version || (UsesVersionOf(read, head) && !history_.Covers(key));
     const bool postpones = !with_values && value.size() > kMaxUnpaidValueBytes &&
                            (read.as_of() != 0 || staged_.Find(key) == nullptr);
     selector.Add(key, head, postpones ? ValueView({}, value.size()) : value);
   };
-  if (read.as_of() == 0) return staged_.ForEach(reader_, read.range(), with_values, add);
+  if (read.as_of() == 0) {
+    QUORATE_RETURN_IF_ERROR(ForEachAfterWrites(read.range(), with_values, add));
+    if (lacks_version && known_versions_) return Refuse(Outcome::kNoHistory);
+    return {};
+  }
   return reader_.ForEachAsOf(read.range(), read.as_of(), with_values, [&](const PastKey& past) {
     if (past.head) add(past.key, *past.head, {past.value, past.value_bytes});
     return true;
@@ -205,15 +250,17 @@ Checked<> RangeExecution::CheckLimits(const wire::RangeTransactionResult& result
   return CheckResultSize(result.ByteSizeLong());
 }
 
-// Watchers see the changes in this order.
+// Watchers see the keys in the order of their first writes.
 void RangeExecution::Commit() {
   const auto commit = [this](const std::string& key, const StagedWrite& write) {
     if (write.previous) context_.RemoveIndexRows(key, write.previous->head);
+    const SharedRecord* const previous = write.whole_previous();
     if (write.head) {
-      context_.Write(key, *write.head, write.value().text(),
-                     write.previous ? &*write.previous : nullptr);
+      context_.Write(key, *write.head, write.value().text(), previous);
+    } else if (previous != nullptr) {
+      context_.keys.DeleteRecord(key, *previous);
     } else if (write.previous) {
-      context_.keys.DeleteRecord(key, *write.previous);
+      context_.keys.Delete(key);
     }
   };
   staged_.Consume(commit, [this](std::string_view key, const SharedRecord& deleted) {
@@ -222,16 +269,24 @@ void RangeExecution::Commit() {
   });
 }
 
+bool IsSupported(const wire::RangeTransaction& transaction, Features features) {
+  if (features.Has(feature::kOneTransaction)) return true;
+  return !transaction.blind() && !wire::HasDuplicateKey(transaction) &&
+         (features.Has(feature::kRangeUpdates) || !NeedsRangeUpdates(transaction));
+}
+
 }  // namespace
 
 Checked<> ExecuteRangeTransaction(const wire::RangeTransaction& transaction,
                                   const MutationContext& context, const HistoryStatus& history,
                                   wire::RangeTransactionResult& result) {
-  if (!ValidateShape(transaction)) return Refuse(Outcome::kRejected);
-  if (!context.features.Has(feature::kRangeUpdates) && NeedsRangeUpdates(transaction)) {
+  if (!ValidateShape(transaction) || !IsSupported(transaction, context.features)) {
     return Refuse(Outcome::kRejected);
   }
-  RangeExecution execution(context, history);
+  if (context.features.Has(feature::kOneTransaction) && NamesFewKeys(transaction)) {
+    context.visits.ExemptNamedKeys();
+  }
+  RangeExecution execution(context, history, transaction.blind());
   QUORATE_RETURN_IF_ERROR(execution.Run(transaction, result));
   QUORATE_RETURN_IF_ERROR(execution.CheckLimits(result));
   execution.Commit();

@@ -54,6 +54,8 @@ struct MutationContext {
   std::uint64_t DeadlineFor(std::uint64_t ttl_us) const {
     return TtlExpiry::DeadlineFor(features, clock_us, ttl_us);
   }
+  // The session that a key stays attached to in a write that keeps its lease.
+  std::uint64_t KeptSession(const RecordHead& current) const;
   StepBudget NewStep() const { return {features, limits}; }
   // The same command, working on `other` instead of `keys`. The caller checks the result's size.
   MutationContext With(KeySpace& other) const {

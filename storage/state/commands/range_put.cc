@@ -48,11 +48,13 @@ RecordHead HeadAfter(const wire::RangePut& put, const MutationContext& context,
                      const StagedWrite& key) {
   const RecordHead current = key.head.value_or(RecordHead());
   const bool keeps_expiry = put.keep_expiry() || IsUpdate(put);
+  const bool keeps_lease = keeps_expiry || put.keep_lease();
+  const std::uint64_t new_owner = put.attach() ? context.session : 0;
   const RecordHead head{
       .mod_index = context.index,
-      .owner = put.attach() ? context.session : 0,
+      .owner = keeps_lease ? context.KeptSession(current) : new_owner,
       .deadline_us = keeps_expiry ? current.deadline_us : context.DeadlineFor(put.ttl_us()),
-      .lease = keeps_expiry || put.keep_lease() ? current.lease : put.lease()};
+      .lease = keeps_lease ? current.lease : put.lease()};
   const std::optional<SharedRecord>& previous = key.previous;
   return NextVersion(head,
                      previous && context.history.Covers(put.key()) ? &previous->head : nullptr);

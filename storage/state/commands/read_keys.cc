@@ -1,5 +1,7 @@
 #include "storage/state/commands/read_keys.h"
 
+#include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 
@@ -101,7 +103,9 @@ void GuessKeysOfTransaction(std::string_view parts, const HistoryStatus& history
 }
 
 // A range is the first field of a comparison, a delete and a read. Nested parts are left out.
-void GuessKeysOfRangeTransaction(std::string_view parts, std::vector<std::string_view>& keys) {
+void GuessKeysOfRangeTransaction(std::string_view parts, const HistoryStatus& history,
+                                 std::vector<std::string_view>& keys) {
+  const auto earlier = static_cast<std::ptrdiff_t>(keys.size());
   wire::FieldCursor cursor(parts);
   for (EncodedField part = NextField(cursor); part.number != 0; part = NextField(cursor)) {
     const EncodedField inner = FirstField(part.bytes);
@@ -112,17 +116,20 @@ void GuessKeysOfRangeTransaction(std::string_view parts, std::vector<std::string
       GuessKey(FirstField(inner.bytes).bytes, keys);
     }
   }
+  if (cursor.tag() != wire::VarintTag(wire::RangeTransaction::kBlindFieldNumber)) return;
+  const auto is_blind = [&history](std::string_view key) { return !history.Covers(key); };
+  keys.erase(std::remove_if(keys.begin() + earlier, keys.end(), is_blind), keys.end());
 }
 
 }  // namespace
 
 bool ListReadKeys(const wire::Command& command, const HistoryStatus& history,
-                  std::vector<std::string_view>& keys) {
+                  std::vector<ReadKey>& keys) {
   if (!ReadsOnlyItsParts(command)) return false;
   const std::string_view guard_key = command.session().guard_key();
-  if (!guard_key.empty()) keys.push_back(guard_key);
+  if (!guard_key.empty()) keys.push_back({guard_key});
   return !AnyPart(command, [&](const Part& part) {
-    if (!part.blind || history.Covers(part.key)) keys.push_back(part.key);
+    if (!part.blind || history.Covers(part.key)) keys.push_back({part.key, part.uses_values});
     return part.last || part.as_of || part.lease != 0;
   });
 }
@@ -155,7 +162,7 @@ void GuessReadKeys(std::string_view encoded, const HistoryStatus& history,
   } else if (operation.number == wire::Command::kTransactionFieldNumber) {
     GuessKeysOfTransaction(operation.bytes, history, keys);
   } else if (operation.number == wire::Command::kRangeTransactionFieldNumber) {
-    GuessKeysOfRangeTransaction(operation.bytes, keys);
+    GuessKeysOfRangeTransaction(operation.bytes, history, keys);
   } else {
     GuessKey(operation.bytes, keys);
   }

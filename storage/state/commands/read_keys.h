@@ -10,11 +10,16 @@
 
 namespace quorate::storage {
 
+struct ReadKey {
+  std::string_view key;
+  bool uses_value = false;
+};
+
 // Appends a key for each read that executing `command` may perform, in either branch of a
 // transaction. A put reads its key if that has history. Returns false if the command may read
 // anything else, such as a range or rows.
 bool ListReadKeys(const wire::Command& command, const HistoryStatus& history,
-                  std::vector<std::string_view>& keys);
+                  std::vector<ReadKey>& keys);
 
 // False if the heads and sizes of the records suffice for `command`, provided that the outermost
 // comparisons of a transaction hold.

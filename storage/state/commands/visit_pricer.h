@@ -1,5 +1,6 @@
 // Prices the visits of a command, which are the reads that only compare, count or select keys. They
 // lead to no write, so a key costs as much as a row, and a value that is not used costs nothing.
+// A put that needs only the old head also visits, because the scheduler charges for its write.
 //
 // The command alone decides which values are used. A replica may have a value anyway, because it
 // stores the value with its key, and that must not change a price.
@@ -21,7 +22,7 @@ class VisitPricer {
   VisitPricer(Features features, MeteredKeys& meter, VisitBudget& budget)
       : enabled_(features.Has(feature::kVisitPrices)), meter_(meter), budget_(budget) {}
 
-  // Returns the result of `step`, which must neither write nor keep a record for a write.
+  // Returns the result of `step`, which must neither write nor keep a record for the history.
   template <typename Step>
   auto Visit(bool with_values, const Step& step) {
     if (!enabled_) return step();

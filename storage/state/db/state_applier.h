@@ -11,6 +11,7 @@
 
 #include "client/common/mutex.h"
 #include "storage/state/commands/execute.h"
+#include "storage/state/commands/read_keys.h"
 #include "storage/state/db/change_set.h"
 #include "storage/state/db/memtable_layers.h"
 #include "storage/state/db/state_reader.h"
@@ -75,6 +76,7 @@ class StateApplier {
   ChangeSet changes_;                        // a member so that its memory is reused
   wire::Command command_;                    // also reused
   std::vector<std::string_view> read_keys_;  // also reused
+  std::vector<ReadKey> listed_keys_;         // likewise
   Sessions sessions_;
   AccessStore access_;
   TtlExpiry ttl_expiry_;

@@ -155,7 +155,14 @@ bool AnyPart(const google::protobuf::RepeatedPtrField<Piece>& pieces, const auto
 }
 
 bool AnyPart(const wire::RangeTransaction& transaction, const auto& holds) {
-  return AnyPart(transaction.compare(), holds) || AnyPart(transaction.then(), holds) ||
+  const auto holds_for_step = [&](const wire::RangeOperation& one) -> bool {
+    if (!transaction.blind() || !one.has_put()) return AnyPart(one, holds);
+    Part part = command_parts::Of(one.put());
+    part.blind = true;
+    return holds(part);
+  };
+  return AnyPart(transaction.compare(), holds) ||
+         std::any_of(transaction.then().begin(), transaction.then().end(), holds_for_step) ||
          AnyPart(transaction.otherwise(), holds);
 }
 

@@ -2,6 +2,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -29,13 +30,26 @@ bool HoldsForRecord(const wire::RangeCompare& compare, const RecordHead& head, V
   }
 }
 
-Checked<bool> HoldsForEachRecord(const wire::RangeCompare& compare, const RangeReader& reader) {
+// A test of existence needs no version, because it has the same answer for every number from 1 on.
+bool NeedsVersions(const wire::RangeCompare& compare) {
+  if (!compare.has_version() && !compare.has_create_index()) return false;
+  const std::uint64_t number = compare.has_version() ? compare.version() : compare.create_index();
+  const bool splits_below = compare.relation() == wire::Compare::LESS ||
+                            compare.relation() == wire::Compare::GREATER_OR_EQUAL;
+  return number > (splits_below ? 1U : 0U);
+}
+
+Checked<bool> HoldsForEachRecord(const wire::RangeCompare& compare, const RangeReader& reader,
+                                 bool needs_history) {
   bool holds = compare.has_value() ? compare.or_absent() : HoldsForRecord(compare, {}, {});
-  const auto test = [&](std::string_view /*key*/, const RecordHead& head, ValueView value) {
-    holds = HoldsForRecord(compare, head, value);
+  bool unknown = false;
+  const auto test = [&](std::string_view key, const RecordHead& head, ValueView value) {
+    unknown = needs_history && !reader.history().Covers(key);
+    holds = !unknown && HoldsForRecord(compare, head, value);
     return holds;
   };
-  QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), UsesValues(compare), test));
+  QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), UsesValues(compare), std::cref(test)));
+  if (unknown) return Refuse(Outcome::kNoHistory);
   return holds;
 }
 
@@ -120,7 +134,8 @@ class ChangeSearch {
 
 }  // namespace
 
-Checked<bool> Evaluate(const wire::RangeCompare& compare, const RangeReader& reader) {
+Checked<bool> Evaluate(const wire::RangeCompare& compare, const RangeReader& reader,
+                       bool known_versions) {
   switch (compare.target_case()) {
     case wire::RangeCompare::kCount:
       return HoldsForCount(compare, reader);
@@ -129,7 +144,7 @@ Checked<bool> Evaluate(const wire::RangeCompare& compare, const RangeReader& rea
     case wire::RangeCompare::kUnchangedSince:
       return ChangeSearch(compare, reader).IsUnchanged();
     default:
-      return HoldsForEachRecord(compare, reader);
+      return HoldsForEachRecord(compare, reader, known_versions && NeedsVersions(compare));
   }
 }
 

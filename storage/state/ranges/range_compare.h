@@ -26,7 +26,10 @@ bool Related(const T& present, wire::Compare::Relation relation, const T& given)
   }
 }
 
-// Returns whether the comparison holds. It stops at the first key for which it does not.
-Checked<bool> Evaluate(const wire::RangeCompare& compare, const RangeReader& reader);
+// Returns whether the comparison holds. It stops at the first key for which it does not. With
+// `known_versions` (feature::kKnownVersions), it refuses with kNoHistory at a key whose version or
+// create_index it needs and does not have.
+Checked<bool> Evaluate(const wire::RangeCompare& compare, const RangeReader& reader,
+                       bool known_versions);
 
 }  // namespace quorate::storage

@@ -25,7 +25,7 @@ Checked<std::optional<SharedRecord>> RangeReader::Get(std::string_view key, bool
   Result<std::optional<SharedRecord>> found = state_.GetShared(key, with_value);
   if (!found) return Forward(found);
   std::optional<SharedRecord>& record = *found;
-  budget_.Spend(key.size() + (record ? record->value_bytes : 0));
+  budget_.SpendOnNamedKey(key.size() + (record ? record->value_bytes : 0));
   QUORATE_RETURN_IF_ERROR(budget_.Check());
   if (record && HasOutdatedVersion(key, record->head)) {
     record->head = NextVersion(record->head, nullptr);  // no past row takes its encoding

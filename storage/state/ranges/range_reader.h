@@ -42,6 +42,7 @@ class RangeReader {
       ChangePosition from,
       const std::function<bool(ChangePosition at, std::string_view key)>& visit) const;
 
+  const HistoryStatus& history() const { return history_; }
   VisitBudget& budget() const { return budget_; }
 
  private:

@@ -60,6 +60,14 @@ struct ReadOrder {
 
 }  // namespace
 
+bool UsesVersionOf(const wire::RangeRead& read, const RecordHead& head) {
+  const bool uses_versions = read.sort_by() == wire::RangeRead::VERSION ||
+                             read.sort_by() == wire::RangeRead::CREATE_INDEX ||
+                             read.min_create_index() > 1 || read.max_create_index() != 0;
+  return uses_versions && !read.count_only() &&
+         WithinFilter(head.mod_index, read.min_mod_index(), read.max_mod_index());
+}
+
 void RangeSelector::Add(std::string_view key, const RecordHead& head, ValueView value) {
   ++selection_.count;
   if (read_.count_only() || !PassesFilters(read_, head)) return;

@@ -26,6 +26,9 @@ struct RangeSelection {
   bool more = false;        // the limit left items out
 };
 
+// True if the read filters or sorts this record by its version or create_index.
+bool UsesVersionOf(const wire::RangeRead& read, const RecordHead& head);
+
 // Holds at most `limit` records at a time, and takes O(n log limit) comparisons.
 class RangeSelector {
  public:

@@ -2,10 +2,8 @@
 
 #include <algorithm>
 #include <cstddef>
-#include <span>
 #include <string_view>
 #include <utility>
-#include <vector>
 
 #include "client/proto/limits.h"
 #include "storage/state/ranges/command_parts.h"
@@ -130,61 +128,19 @@ ShapeSize MeasureShape(const wire::RangeTransaction& transaction) {
   return size;
 }
 
-// A put or a delete, at any depth below the branch that is being checked.
-struct WriteTarget {
-  std::string_view key;
-  const wire::KeyRange* deleted = nullptr;  // null for a put
-  // The operation of that branch that contains this write. Writes within one nested transaction do
-  // not conflict here: they were checked before, or are in opposite branches.
-  const wire::RangeOperation* operation = nullptr;
-  std::size_t next_foreign = 0;  // the position of the next sorted put of another operation
-};
+ShapeCheck ValidateNested(const wire::RangeTransaction& transaction);
 
-// `puts` are sorted by key.
-bool DeletesForeignPut(const WriteTarget& deletion, std::span<const WriteTarget> puts) {
-  auto put = std::partition_point(puts.begin(), puts.end(),
-                                  [&](const WriteTarget& one) { return one.key < deletion.key; });
-  if (put != puts.end() && put->operation == deletion.operation) {
-    put = puts.begin() + static_cast<std::ptrdiff_t>(put->next_foreign);
-  }
-  return put != puts.end() && Contains(*deletion.deleted, put->key);
-}
-
-// Reorders `writes`.
-bool HasDuplicateKey(std::span<WriteTarget> writes) {
-  const auto deletions = std::partition(
-      writes.begin(), writes.end(), [](const WriteTarget& one) { return one.deleted == nullptr; });
-  const std::span<WriteTarget> puts(writes.begin(), deletions);
-  std::sort(puts.begin(), puts.end(),
-            [](const WriteTarget& a, const WriteTarget& b) { return a.key < b.key; });
-  std::size_t next_foreign = puts.size();
-  for (std::size_t i = puts.size(); i-- > 0;) {
-    puts[i].next_foreign = next_foreign;
-    if (i == 0 || puts[i - 1].operation == puts[i].operation) continue;
-    if (puts[i - 1].key == puts[i].key) return true;
-    next_foreign = i;
-  }
-  return std::any_of(deletions, writes.end(),
-                     [&](const WriteTarget& one) { return DeletesForeignPut(one, puts); });
-}
-
-// These functions append the puts and deletes that they find to `writes`.
-ShapeCheck ValidateNested(const wire::RangeTransaction& transaction,
-                          std::vector<WriteTarget>& writes);
-
-ShapeCheck ValidateRangeOperation(const wire::RangeOperation& operation,
-                                  std::vector<WriteTarget>& writes) {
+ShapeCheck ValidateRangeOperation(const wire::RangeOperation& operation) {
   switch (operation.operation_case()) {
     case wire::RangeOperation::kPut:
-      if (!IsUpdate(operation.put())) writes.push_back({operation.put().key()});
       return ValidatePart(operation.put());
     case wire::RangeOperation::kDelete:
-      writes.push_back({operation.delete_().range().first(), &operation.delete_().range()});
       return ValidatePart(operation.delete_().range());
     case wire::RangeOperation::kRead:
       return ValidatePart(operation.read());
     case wire::RangeOperation::kTransaction:
-      return ValidateNested(operation.transaction(), writes);
+      if (operation.transaction().blind()) return Misshapen("a nested transaction cannot be blind");
+      return ValidateNested(operation.transaction());
     case wire::RangeOperation::OPERATION_NOT_SET:
       break;
   }
@@ -192,27 +148,26 @@ ShapeCheck ValidateRangeOperation(const wire::RangeOperation& operation,
                    wire::UNSUPPORTED);
 }
 
-ShapeCheck ValidateBranch(const google::protobuf::RepeatedPtrField<wire::RangeOperation>& branch,
-                          std::vector<WriteTarget>& writes) {
-  const std::size_t first = writes.size();
-  for (const wire::RangeOperation& operation : branch) {
-    const std::size_t earlier = writes.size();
-    if (ShapeCheck valid = ValidateRangeOperation(operation, writes); !valid) return valid;
-    for (WriteTarget& write : std::span(writes).subspan(earlier)) write.operation = &operation;
-  }
-  if (branch.size() < 2 || !HasDuplicateKey(std::span(writes).subspan(first))) return {};
-  return tl::make_unexpected(ShapeError{
-      .message = "duplicate key: a branch cannot put a key twice, or both put and delete it",
-      .cause = wire::CAUSE_DUPLICATE_KEY});
-}
-
-ShapeCheck ValidateNested(const wire::RangeTransaction& transaction,
-                          std::vector<WriteTarget>& writes) {
+ShapeCheck ValidateNested(const wire::RangeTransaction& transaction) {
   for (const wire::RangeCompare& compare : transaction.compare()) {
     if (ShapeCheck valid = ValidatePart(compare); !valid) return valid;
   }
-  if (ShapeCheck valid = ValidateBranch(transaction.then(), writes); !valid) return valid;
-  return ValidateBranch(transaction.otherwise(), writes);
+  for (const auto* branch : {&transaction.then(), &transaction.otherwise()}) {
+    for (const wire::RangeOperation& operation : *branch) {
+      if (ShapeCheck valid = ValidateRangeOperation(operation); !valid) return valid;
+    }
+  }
+  return {};
+}
+
+bool MayBeBlind(const wire::RangeTransaction& transaction) {
+  const auto is_bare_put = [](const wire::RangeOperation& operation) {
+    const wire::RangePut& put = operation.put();
+    return operation.has_put() && NeedsOnlyOldHead(put) && !put.attach() && !put.keep_lease() &&
+           !put.keep_expiry();
+  };
+  return transaction.compare().empty() && transaction.otherwise().empty() &&
+         std::all_of(transaction.then().begin(), transaction.then().end(), is_bare_put);
 }
 
 }  // namespace
@@ -229,6 +184,13 @@ bool NeedsRangeUpdates(const wire::RangeTransaction& transaction) {
     }
     const wire::RangePut* put = part.range_put;
     return put != nullptr && (IsUpdate(*put) || put->keep_expiry() || put->attach());
+  });
+}
+
+bool NamesFewKeys(const wire::RangeTransaction& transaction) {
+  std::size_t parts = 0;
+  return !AnyPart(transaction, [&parts](const Part& part) {
+    return ++parts > wire::kMaxTransactionParts || part.last || part.as_of;
   });
 }
 
@@ -250,9 +212,10 @@ Validation<ShapeError> ValidateShape(const wire::RangeTransaction& transaction) 
         ValidateAmount("transaction", size.depth, "levels", wire::kMaxRangeTransactionDepth)}) {
     if (!valid) return valid;
   }
-  std::vector<WriteTarget> writes;
-  writes.reserve(size.parts);
-  return ValidateNested(transaction, writes);
+  if (transaction.blind() && !MayBeBlind(transaction)) {
+    return Misshapen("a blind transaction can have only puts, whose only option is ttl_us");
+  }
+  return ValidateNested(transaction);
 }
 
 }  // namespace quorate::storage

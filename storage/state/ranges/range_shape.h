@@ -40,8 +40,15 @@ inline bool UsesValues(const wire::RangeCompare& compare) {
 inline bool UsesValues(const wire::RangeRead& read) {
   return !read.count_only() && (!read.keys_only() || read.sort_by() == wire::RangeRead::VALUE);
 }
+// True if a put of a key without history needs no more of the stored data than a visit does.
+inline bool NeedsOnlyOldHead(const wire::RangePut& put) {
+  return !UsesValues(put) && put.lease() == 0;
+}
 // Whether any part needs feature::kRangeUpdates.
 bool NeedsRangeUpdates(const wire::RangeTransaction& transaction);
+// True if the transaction has at most wire::kMaxTransactionParts parts, each of which names the
+// current state of one key. That alone bounds its work, as it does for a plain transaction.
+bool NamesFewKeys(const wire::RangeTransaction& transaction);
 // The puts of all branches that attach their key to the session.
 std::size_t CountAttachingPuts(const wire::RangeTransaction& transaction);
 
@@ -50,12 +57,10 @@ struct ShapeError {
   std::string message;              // contains no keys or values
   std::uint64_t size = 0;           // these two are set with TOO_LARGE
   std::uint64_t limit = 0;
-  wire::Cause cause = wire::CAUSE_NONE;
 };
 
-// Checks sizes, nesting, options, and that no path through the branches puts a key twice. The
-// leader calls it before the log and every node calls it again, so its rules can never change. It
-// does not look for unknown fields.
+// Checks sizes, nesting and options. The leader calls it before the log and every node calls it
+// again, so its rules can never change. It does not look for unknown fields.
 Validation<ShapeError> ValidateShape(const wire::RangeTransaction& transaction);
 
 }  // namespace quorate::storage

@@ -18,6 +18,11 @@ bool StagedWrites::AddDeletion(std::string_view key, const RecordHead& head, Val
   return true;
 }
 
+bool StagedWrites::MayHavePutIn(const wire::KeyRange& range) const {
+  const auto next = writes_.lower_bound(range.first());
+  return next != writes_.end() && Contains(range, next->first);
+}
+
 void StagedWrites::IndexDeletions() {
   deletions_.Consume([this](std::string_view key, const SharedRecord& record) {
     Insert(key, {.previous = record});

@@ -26,6 +26,14 @@ struct StagedWrite {
     computed = std::make_unique<std::string>(std::move(value));
     new_value = *computed;
   }
+  // Keeps only the head of `previous`, if the write has a value of its own.
+  void ReleasePrevious() {
+    if (previous && new_value) previous->stored = {};
+  }
+  // Null if the key was absent, or if its record was released.
+  const SharedRecord* whole_previous() const {
+    return previous && !previous->stored.empty() ? &*previous : nullptr;
+  }
   ValueView value() const {
     if (new_value) return ValueView(*new_value);
     return previous ? previous->view() : ValueView();
@@ -46,6 +54,8 @@ class StagedWrites {
     const auto found = writes_.find(key);
     return found == writes_.end() ? nullptr : &found->second;
   }
+  // False if no key of the range has a write, other than a deletion.
+  bool MayHavePutIn(const wire::KeyRange& range) const;
 
   // Visits all records of the range in key order, as they will be after the writes.
   Checked<> ForEach(const RangeReader& reader, const wire::KeyRange& range, bool with_values,

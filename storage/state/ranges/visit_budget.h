@@ -2,6 +2,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 
 #include "client/proto/limits.h"
@@ -13,7 +14,8 @@ namespace quorate::storage {
 class VisitBudget {
  public:
   VisitBudget() = default;
-  explicit VisitBudget(const WorkLimits& limits) : VisitBudget(limits, limits) {}
+  explicit VisitBudget(const WorkLimits& limits)
+      : max_keys_(limits.visited_keys), max_bytes_(limits.visited_bytes) {}
   // `paid` is the part of the fixed limits that an allowance covers.
   VisitBudget(const WorkLimits& fixed, const WorkLimits& paid)
       : max_keys_(paid.visited_keys),
@@ -22,11 +24,18 @@ class VisitBudget {
 
   // While this is false, bytes count only towards the fixed limit.
   void set_prices_bytes(bool prices) { prices_bytes_ = prices; }
+  // From now on, the bytes of named keys do not count towards the fixed limit.
+  void ExemptNamedKeys() { exempts_named_keys_ = true; }
 
   // Counts a key, whether it is used, skipped or absent. Returns false if a limit is exceeded.
   bool Spend(std::size_t bytes) {
     ++keys_;
     return SpendBytes(bytes);
+  }
+  // Like Spend(), for a key that a comparison or an operation names.
+  bool SpendOnNamedKey(std::size_t bytes) {
+    if (exempts_named_keys_) max_bytes_ += bytes;
+    return Spend(bytes);
   }
   // Counts more bytes for a key that was counted before.
   bool SpendBytes(std::size_t bytes) {
@@ -73,8 +82,9 @@ class VisitBudget {
 
   std::size_t max_keys_ = wire::kMaxVisitedKeys;
   std::size_t max_bytes_ = wire::kMaxVisitedBytes;
-  std::size_t max_priced_bytes_ = wire::kMaxVisitedBytes;
+  std::size_t max_priced_bytes_ = SIZE_MAX;
   bool prices_bytes_ = true;
+  bool exempts_named_keys_ = false;
   std::optional<std::size_t> outdated_beyond_keys_;
   std::size_t keys_ = 0;
   ByteCount bytes_;

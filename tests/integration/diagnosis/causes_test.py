@@ -132,10 +132,6 @@ class Requests(CauseTest):
         index = self.compact(client)
         self.check(lambda: client.execute(compact_history={"index": index}).error, "COMPACTED", None)
 
-    def test_duplicate_key(self):
-        twice = {"then": [{"put": {"key": "k"}}] * 2}
-        self.check(lambda: self.connect().execute(range_transaction=twice).error, "INVALID", "invalid")
-
     def test_scan_limit(self):
         client = self.connect()
         for key in "ab":
@@ -165,6 +161,14 @@ class Requests(CauseTest):
         self.assertIsNone(
             self.connect().call(watch[0], watch[1], {}).error
         )  # A connection with few watches is still served.
+
+
+class HeldVersion(CauseTest):
+    flags = ("--hold-feature-version", "22")
+
+    def test_duplicate_key(self):
+        twice = {"then": [{"put": {"key": "k"}}] * 2}
+        self.check(lambda: self.connect().execute(range_transaction=twice).error, "INVALID", "invalid")
 
 
 class Connections(CauseTest):

@@ -227,6 +227,64 @@ void RepeatedWritesOfOneKey(Script& script) {
   }
 }
 
+// Each order of three operations meets a new key and an existing one, with and without history.
+void SequencesOnOneKey(Script& script) {
+  script.EnableHistory("h/");
+  for (int order = 0; order < 4 * 4 * 4; ++order) {
+    for (const std::string prefix : {"h/new", "h/old", "new", "old"}) {
+      const std::string key = prefix + std::to_string(order);
+      if (prefix.ends_with("old")) script.Put(key, "1", {.ttl_us = kScriptTtlUs});
+      script.Transact([&](wire::RangeTransaction& transaction) {
+        for (const int kind : {order % 4, order / 4 % 4, order / 16}) {
+          wire::RangeOperation& part = *transaction.add_then();
+          if (kind == 0) part.mutable_delete_()->mutable_range()->set_first(key);
+          if (kind == 1) part.mutable_read()->mutable_range()->set_first(key);
+          if (kind >= 2) part.mutable_put()->set_key(key);
+          if (kind >= 2) part.mutable_put()->set_value(std::to_string(transaction.then_size()));
+          if (kind == 3) part.mutable_put()->set_update(wire::RangePut::APPEND);
+          transaction.add_then()->mutable_put()->set_key("h/" + std::to_string(kind));
+        }
+      });
+    }
+  }
+}
+
+void BlindPuts(Script& script) {
+  script.EnableHistory("h/");
+  script.GrantLease(1);
+  for (const char* key : {"h/leased", "leased"}) script.Put(key, "old", {.lease = 1});
+  for (const std::uint64_t ttl_us : {std::uint64_t{0}, kScriptTtlUs}) {
+    script.Transact([&](wire::RangeTransaction& transaction) {
+      transaction.set_blind(true);
+      for (const char* key : {"new", "leased", "h/new", "h/leased"}) {
+        wire::RangePut& put = *transaction.add_then()->mutable_put();
+        put.set_key(key);
+        put.set_ttl_us(ttl_us);
+      }
+    });
+  }
+}
+
+// The limit on visited bytes, and the prices of a put and of a read that follows it.
+void NamedLongValues(Script& script) {
+  for (const std::size_t parts : {wire::kMaxTransactionParts, wire::kMaxTransactionParts + 1}) {
+    script.Put("long", std::string(wire::kMaxValueBytes, 'v'));
+    script.Transact([&](wire::RangeTransaction& transaction) {
+      for (std::size_t i = 0; i < parts; ++i) {
+        wire::RangeCompare& compare = *transaction.add_compare();
+        compare.mutable_range()->set_first("long");
+        compare.set_count(1);
+      }
+    });
+  }
+  script.Add([](wire::Command& command) {
+    wire::RangeTransaction& transaction = *command.mutable_range_transaction();
+    transaction.add_then()->mutable_put()->set_key("long");
+    transaction.add_then()->mutable_read()->mutable_range()->set_first("long");
+    command.set_allowance(20);
+  });
+}
+
 // Compares, sorts and filters by versions and creation indexes.
 void UseVersions(Script& script, const std::string& key) {
   for (const std::uint64_t number : {0, 1, 2}) {
@@ -370,6 +428,9 @@ std::vector<NamedLog> ScriptedLogs(std::uint32_t version) {
                                 {"other-users", OtherUsersSessionsAndLeases},
                                 {"attached-keys", WritesOfAttachedKeys},
                                 {"repeated-writes", RepeatedWritesOfOneKey},
+                                {"sequences", SequencesOnOneKey},
+                                {"blind-puts", BlindPuts},
+                                {"named-long-values", NamedLongValues},
                                 {"versions", VersionsWithoutHistory},
                                 {"expiry", ExpiryAndLeaseIds},
                                 {"idempotency", RepeatedIdempotencyKey},

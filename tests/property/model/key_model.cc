@@ -65,6 +65,7 @@ class Executor {
     if (Effect refusal = CheckAttach(set); refusal.outcome != Outcome::kDone) return refusal;
     storage::RecordHead head = NewHead(set);
     if (set.keep_ttl() && context_.has_range_updates) head.deadline_us = old.head.deadline_us;
+    if (set.keep_ttl() && !set.attach() && head.lease == 0) head.owner = KeptHead(old).owner;
     Store(set.key(), head, set.value());
     return {.found = old.found};
   }
@@ -213,8 +214,10 @@ class Executor {
             .lease = LeaseOf(message)};
   }
   storage::RecordHead KeptHead(const Present& old) const {
-    return {
-        .mod_index = context_.index, .deadline_us = old.head.deadline_us, .lease = old.head.lease};
+    return {.mod_index = context_.index,
+            .owner = context_.has_version_23 ? old.head.owner : 0,
+            .deadline_us = old.head.deadline_us,
+            .lease = old.head.lease};
   }
 
   const WriteContext context_;

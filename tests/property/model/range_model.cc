@@ -90,20 +90,54 @@ bool WritesAKeyTwice(const Branch& branch) {
   return false;
 }
 
+bool HasOnlyBarePuts(const wire::RangeTransaction& transaction) {
+  const auto is_bare = [](wire::RangeOperation one) {
+    if (!one.has_put()) return false;
+    one.mutable_put()->clear_key();
+    one.mutable_put()->clear_value();
+    one.mutable_put()->clear_ttl_us();
+    return one.put().ByteSizeLong() == 0;
+  };
+  return transaction.compare_size() + transaction.otherwise_size() == 0 &&
+         std::all_of(transaction.then().begin(), transaction.then().end(), is_bare);
+}
+
+// Returns the number of parts, where a range or a look at the past counts as very many.
+std::size_t NamedKeys(const wire::RangeTransaction& transaction) {
+  constexpr std::size_t kMany = 1'000;
+  std::size_t keys = 0;
+  for (const wire::RangeCompare& one : transaction.compare()) {
+    keys += one.range().has_last() || one.has_unchanged_since() ? kMany : 1;
+  }
+  for (const Branch* branch : {&transaction.then(), &transaction.otherwise()}) {
+    for (const wire::RangeOperation& one : *branch) {
+      const bool is_wide = one.delete_().range().has_last() || one.read().range().has_last() ||
+                           one.read().as_of() != 0;
+      keys += one.has_transaction() ? NamedKeys(one.transaction()) : is_wide ? kMany : 1;
+    }
+  }
+  return keys;
+}
+
 // Adds the number of comparisons and operations to `parts`.
-bool IsValidShape(const wire::RangeTransaction& transaction, std::size_t depth, int& parts) {
+bool IsValidShape(const wire::RangeTransaction& transaction, bool has_version_23, std::size_t depth,
+                  int& parts) {
   if (depth > wire::kMaxRangeTransactionDepth) return false;
+  if (transaction.blind() && !(has_version_23 && depth == 1 && HasOnlyBarePuts(transaction))) {
+    return false;
+  }
   parts += transaction.compare_size() + transaction.then_size() + transaction.otherwise_size();
   const auto is_valid = [&](const wire::RangeOperation& one) {
     if (one.has_put()) return IsValidPut(one.put());
     if (one.has_delete_()) return IsValidRange(one.delete_().range());
-    if (one.has_transaction()) return IsValidShape(one.transaction(), depth + 1, parts);
+    if (one.has_transaction())
+      return IsValidShape(one.transaction(), has_version_23, depth + 1, parts);
     return one.has_read() && IsValidRange(one.read().range()) &&
            wire::RangeRead::SortBy_IsValid(one.read().sort_by());
   };
   for (const Branch* branch : {&transaction.then(), &transaction.otherwise()}) {
     if (!std::all_of(branch->begin(), branch->end(), is_valid)) return false;
-    if (WritesAKeyTwice(*branch)) return false;
+    if (!has_version_23 && WritesAKeyTwice(*branch)) return false;
   }
   return std::all_of(transaction.compare().begin(), transaction.compare().end(), IsValidCompare);
 }
@@ -117,6 +151,23 @@ bool HoldsFor(const wire::RangeCompare& compare, const ModelRecord& record) {
       : compare.has_lease()        ? head.lease <=> compare.lease()
                                    : record.value->compare(compare.value()) <=> 0;
   return Satisfies(order, compare.relation());
+}
+
+// Tries some of the numbers that an existing key may have.
+bool DependsOnVersion(const wire::RangeCompare& compare) {
+  const std::uint64_t given = compare.version() + compare.create_index();
+  const auto holds = [&](std::uint64_t number) {
+    return Satisfies(number <=> given, compare.relation());
+  };
+  return given > 1 || holds(1) != holds(2);
+}
+
+bool DependsOnVersion(const wire::RangeRead& read, raft::Index mod_index) {
+  if (mod_index < read.min_mod_index()) return false;
+  if (read.max_mod_index() != 0 && mod_index > read.max_mod_index()) return false;
+  return read.min_create_index() > 1 || read.max_create_index() > 0 ||
+         read.sort_by() == wire::RangeRead::VERSION ||
+         read.sort_by() == wire::RangeRead::CREATE_INDEX;
 }
 
 bool IsFilteredOut(const wire::RangeRead& read, const storage::RecordHead& head) {
@@ -172,8 +223,8 @@ std::string ValueAfter(const wire::RangePut& put, const ModelRecord* old) {
 
 class RangeExecutor {
  public:
-  RangeExecutor(const WriteContext& context, const Keys& before, Keys& keys)
-      : context_(context), before_(before), keys_(keys) {}
+  RangeExecutor(const WriteContext& context, const Keys& before, Keys& keys, bool limits_bytes)
+      : context_(context), before_(before), keys_(keys), limits_bytes_(limits_bytes) {}
 
   void Run(const wire::RangeTransaction& transaction, wire::RangeTransactionResult& result) {
     bool holds = true;
@@ -184,6 +235,7 @@ class RangeExecutor {
     for (const wire::RangeOperation& one : holds ? transaction.then() : transaction.otherwise()) {
       wire::RangeOperationResult& part = *result.add_results();
       if (one.has_put()) Put(one.put(), part);
+      if (transaction.blind()) part.clear_count();
       if (one.has_delete_()) Delete(one.delete_(), part);
       if (one.has_read()) Read(one.read(), part);
       if (one.has_transaction()) Run(one.transaction(), *part.mutable_transaction());
@@ -215,8 +267,10 @@ class RangeExecutor {
                                  [&](const auto& one) { return holds(NumberOf(one.second)); });
     }
     if (records.empty()) return compare.has_value() ? compare.or_absent() : HoldsFor(compare, {});
-    return std::ranges::all_of(records,
-                               [&](const auto& one) { return HoldsFor(compare, one.second); });
+    return std::ranges::all_of(records, [&](const auto& one) {
+      if (DependsOnVersion(compare)) RequireVersion(one.first);
+      return HoldsFor(compare, one.second);
+    });
   }
 
   void Put(const wire::RangePut& put, wire::RangeOperationResult& result) {
@@ -244,11 +298,12 @@ class RangeExecutor {
     }
     const bool keeps =
         old != nullptr && (put.keep_expiry() || put.update() != wire::RangePut::NONE);
-    const storage::RecordHead head{
-        .mod_index = context_.index,
-        .owner = put.attach() ? context_.session : 0,
-        .deadline_us = keeps ? old->head.deadline_us : deadline_us,
-        .lease = old != nullptr && (keeps || put.keep_lease()) ? old->head.lease : put.lease()};
+    const bool keeps_lease = old != nullptr && (keeps || put.keep_lease());
+    const std::uint64_t kept_owner = keeps_lease && context_.has_version_23 ? old->head.owner : 0;
+    const storage::RecordHead head{.mod_index = context_.index,
+                                   .owner = put.attach() ? context_.session : kept_owner,
+                                   .deadline_us = keeps ? old->head.deadline_us : deadline_us,
+                                   .lease = keeps_lease ? old->head.lease : put.lease()};
     keys_[put.key()] = {context_.history.Counted(put.key(), head),
                         std::make_shared<const std::string>(ValueAfter(put, old))};
   }
@@ -268,6 +323,9 @@ class RangeExecutor {
                           : Select(context_.history.AsOf(read.as_of()), read.range());
     result.set_count(records.size());
     if (read.count_only()) return;
+    for (const auto& [key, record] : records) {
+      if (DependsOnVersion(read, record.head.mod_index)) RequireVersion(key);
+    }
     std::erase_if(records, [&](const auto& one) { return IsFilteredOut(read, one.second.head); });
     std::stable_sort(records.begin(), records.end(), [&](const auto& one, const auto& other) {
       return read.descending() ? SortsBefore(read.sort_by(), other, one)
@@ -276,6 +334,11 @@ class RangeExecutor {
     result.set_more(read.limit() != 0 && records.size() > read.limit());
     if (result.more()) records.resize(read.limit());
     for (const KeyAndRecord& one : records) AddItem(one, !read.keys_only(), result);
+  }
+
+  void RequireVersion(const std::string& key) const {
+    if (context_.has_version_23 && !context_.history.Covers(key))
+      throw Refused{Outcome::kNoHistory};
   }
 
   void RequireHistory(const wire::KeyRange& range, raft::Index index) const {
@@ -296,7 +359,7 @@ class RangeExecutor {
         head.create_index = head.mod_index;
         head.version = 1;
       }
-      visited_bytes_ += key.size() + record.value->size();
+      if (limits_bytes_) visited_bytes_ += key.size() + record.value->size();
     }
     visited_keys_ += records.size();
     if (visited_keys_ > wire::kMaxVisitedKeys || visited_bytes_ > wire::kMaxVisitedBytes) {
@@ -328,6 +391,7 @@ class RangeExecutor {
   const WriteContext& context_;
   const Keys& before_;
   Keys& keys_;
+  const bool limits_bytes_;
   std::uint64_t visited_keys_ = 0;
   std::uint64_t visited_bytes_ = 0;
   std::uint64_t item_bytes_ = 0;
@@ -339,7 +403,7 @@ void ExecuteOnRanges(const wire::RangeTransaction& transaction, const WriteConte
                      Keys& keys, storage::Applied& answer) {
   try {
     int parts = 0;
-    if (!IsValidShape(transaction, 1, parts) ||
+    if (!IsValidShape(transaction, context.has_version_23, 1, parts) ||
         (!context.has_range_updates && UsesVersion13(transaction)) ||
         std::cmp_greater(parts, wire::kMaxRangeTransactionParts) ||
         transaction.ByteSizeLong() > wire::kMaxRangeTransactionBytes) {
@@ -347,7 +411,8 @@ void ExecuteOnRanges(const wire::RangeTransaction& transaction, const WriteConte
     }
     Keys changed = keys;
     wire::WriteResult result;
-    RangeExecutor executor(context, keys, changed);
+    RangeExecutor executor(context, keys, changed,
+                           !context.has_version_23 || NamedKeys(transaction) > 128);
     executor.Run(transaction, *result.mutable_range_transaction());
     const std::uint64_t returned = ReturnedBytes(result.range_transaction());
     if (ExceedsResultLimit(returned, context.max_result_bytes)) {

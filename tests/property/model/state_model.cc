@@ -31,6 +31,7 @@ constexpr std::uint32_t kMixedWritesVersion = 20;
 constexpr std::uint32_t kResultLimitVersion = 21;
 constexpr std::uint32_t kRangeOpeningVersion = 22;
 constexpr std::uint32_t kVisitPricesVersion = 22;
+constexpr std::uint32_t kOneTransactionVersion = 23;
 constexpr std::size_t kTokenBytes = 16;
 
 void Reject(Applied& answer, Outcome outcome, std::uint64_t have = 0) {
@@ -398,6 +399,7 @@ WriteContext StateModel::ContextOf(const wire::Command& command, raft::Index ind
           .has_leases = feature_version_ >= kHistoryVersion,
           .has_bounded_work = feature_version_ >= kBoundedWorkVersion,
           .has_range_updates = feature_version_ >= kRangeUpdatesVersion,
+          .has_version_23 = feature_version_ >= kOneTransactionVersion,
           .history = history_,
           .leases = leases_,
           .user = {command.user(), access_, keys_},

@@ -24,7 +24,7 @@ std::string_view KeyOf(const wire::Command& command) {
 }  // namespace
 
 SessionAudit::SessionAudit(const ModelState& first, SimTime now)
-    : expiry_(first, now), clock_us_(ClockOf(first)) {
+    : expiry_(first, now), clock_us_(ClockOf(first)), features_(first.configuration) {
   for (const auto& [key, record] : first.data) {
     if (key.starts_with(kAttachedPrefix)) {
       attached_[key] = 0;  // once; now it is a plain key
@@ -54,6 +54,9 @@ void SessionAudit::CheckAnswers(const Invariants& log) {
   for (raft::Index index = log.start() + 1; index <= log.committed(); ++index) {
     const raft::Entry& entry = log.EntryAt(index);
     wire::Command command;
+    if (entry.kind == raft::EntryKind::kConfiguration) {
+      features_ = storage::Features(raft::Configuration::Decode(entry.data.view()));
+    }
     if (entry.kind != raft::EntryKind::kCommand) continue;
     const std::string_view data = entry.data.view();
     if (command.ParseFromArray(data.data(), static_cast<int>(data.size()))) {
@@ -132,7 +135,12 @@ void SessionAudit::Execute(std::uint64_t id, Session& session, const wire::Comma
       ++session.count;
       return;
     case wire::Command::kAppend:
-      session.appended += entry;
+      if (KeyOf(command).starts_with(kAttachedPrefix)) {
+        std::uint64_t& owner = attached_[command.append().key()];
+        if (!features_.Has(storage::feature::kKeptSessions)) owner = 0;
+      } else {
+        session.appended += entry;
+      }
       return;
     case wire::Command::kTransaction:
       session.appended += entry;

@@ -10,6 +10,7 @@
 
 #include "client/proto/wire.pb.h"
 #include "storage/state/state_machine.h"
+#include "storage/state/commands/features.h"
 #include "tests/sim/checkers/expiry_audit.h"
 #include "tests/sim/checkers/invariants.h"
 #include "tests/sim/state/model_state.h"
@@ -75,6 +76,7 @@ class SessionAudit {
   std::uint64_t expired_ = 0;
   // The model.
   std::uint64_t clock_us_ = 0;
+  storage::Features features_;
   std::map<std::uint64_t, Session> sessions_;      // ended ones as well
   std::map<std::string, std::uint64_t> attached_;  // owner by key; 0: a plain key
   std::map<raft::Index, Verdict> verdicts_;        // of commands of sessions

@@ -146,8 +146,14 @@ wire::Command SessionClient::ChooseCommand(std::uint64_t seq) {
     *transaction.add_then()->mutable_increment() = increment;
     *transaction.add_otherwise()->mutable_append() = append;
   } else {
-    command.mutable_put()->set_key(AttachedKey(session_, random_.Below(4)));
-    command.mutable_put()->set_attach(choice < 9 || random_.Chance(0.5));
+    const std::string key = AttachedKey(session_, random_.Below(4));
+    const bool attach = choice < 9 || random_.Chance(0.5);
+    if (seq % 3 == 0) {
+      command.mutable_append()->set_key(key);
+    } else {
+      command.mutable_put()->set_key(key);
+      command.mutable_put()->set_attach(attach);
+    }
   }
   return command;
 }

@@ -94,6 +94,12 @@ inline wire::Command Do(const Operations& operations) {
   return If({}, operations);
 }
 
+inline wire::Command Blind(const Operations& puts) {
+  wire::Command command = Do(puts);
+  command.mutable_range_transaction()->set_blind(true);
+  return command;
+}
+
 inline wire::RangeOperation Nested(const wire::Command& command) {
   wire::RangeOperation operation;
   *operation.mutable_transaction() = command.range_transaction();

@@ -8,6 +8,7 @@
 #include "src/server/protocol/command_traits.h"
 #include "src/server/protocol/command_validation.h"
 #include "src/server/protocol/database_growth.h"
+#include "src/server/protocol/required_feature.h"
 #include "src/server/protocol/write_errors.h"
 
 namespace quorate::server::history_admission_test {
@@ -52,6 +53,17 @@ TEST(HistoryAdmission, ChecksTheLimitsOfSettingsAndLeases) {
   EXPECT_EQ(CodeOf(command), wire::OK);
   command.mutable_put()->set_ttl_us(wire::kMinKeyTtlUs);
   EXPECT_EQ(CodeOf(command), wire::INVALID);
+}
+
+TEST(HistoryAdmission, BlindPutsNeedFeatureVersion23) {
+  wire::Command command;
+  wire::RangeTransaction& transaction = *command.mutable_range_transaction();
+  for (int i = 0; i < 2; ++i) transaction.add_then()->mutable_put()->set_key("k");
+  EXPECT_EQ(CodeOf(command), wire::OK);
+  EXPECT_EQ(RequiredFeatureOf(command).version, 0);
+  transaction.set_blind(true);
+  EXPECT_EQ(CodeOf(command), wire::OK);
+  EXPECT_EQ(RequiredFeatureOf(command).version, 23);
 }
 
 TEST(HistoryAdmission, RejectsTheLeadersOwnCommands) {

@@ -8,7 +8,7 @@
 #include "client/proto/limits.h"
 #include "client/proto/message_reuse.h"
 #include "storage/state/commands/read_keys.h"
-#include "tests/unit/state/storage_command_test.h"
+#include "tests/unit/state/range_command_test.h"
 
 namespace quorate::storage::apply_at_once_test {
 namespace {
@@ -65,6 +65,16 @@ TEST_F(ApplyAtOnceTest, ATransactionThatRewritesItsOwnLongValueIsLeftToTheApplyT
   EXPECT_TRUE(AtOnce({command}).empty());
 }
 
+TEST_F(ApplyAtOnceTest, ARangeTransactionOfManyPutsStaysAsAPlainOneDoes) {
+  SetFeatureVersion(feature::kOneTransaction);
+  range_commands::Operations puts;
+  for (std::size_t i = 0; i < wire::kMaxTransactionParts; ++i) {
+    puts.push_back(range_commands::PutOp(std::to_string(i), std::string(500, 'v')));
+  }
+  EXPECT_EQ(AtOnce({range_commands::Do(puts)}).size(), 1);
+  EXPECT_EQ(AtOnce({range_commands::Do(puts)}).size(), 1);
+}
+
 TEST_F(ApplyAtOnceTest, RetriesAreRecognizedAfterARestart) {
   wire::Command increment = IncrementCommand("n", 1);
   increment.mutable_session()->set_id(Apply(OpenCommand(wire::kMaxSessionTtlUs)).index);
@@ -77,8 +87,10 @@ TEST_F(ApplyAtOnceTest, RetriesAreRecognizedAfterARestart) {
 
 TEST(ReadKeysTest, ATransactionMayReadTheKeysOfBothBranches) {
   const wire::Command command = Transfer();
+  std::vector<ReadKey> reads;
+  EXPECT_TRUE(ListReadKeys(command, {}, reads));
   Keys listed;
-  EXPECT_TRUE(ListReadKeys(command, {}, listed));
+  for (const ReadKey& read : reads) listed.push_back(read.key);
   EXPECT_EQ(listed, (Keys{"compared", "n", "n", "deleted"}));
   const std::string encoded = command.SerializeAsString();
   Keys guessed;

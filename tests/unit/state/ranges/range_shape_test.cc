@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <random>
 
+#include "client/proto/duplicate_keys.h"
 #include "storage/state/commands/read_keys.h"
 #include "storage/state/ranges/range_selector.h"
 #include "tests/unit/state/range_command_test.h"
@@ -74,6 +75,27 @@ TEST(RangeShapeTest, RejectsContradictoryAndUnknownOptions) {
   for (const auto& compare : compares) EXPECT_EQ(CodeOf(If({compare})), wire::INVALID);
 }
 
+TEST(RangeShapeTest, ABlindTransactionHasOnlyBarePuts) {
+  Operations options(7, PutOp("k"));
+  options[0].mutable_put()->set_return_previous(true);
+  options[1].mutable_put()->set_lease(1);
+  options[2].mutable_put()->set_keep_value(true);
+  options[3].mutable_put()->set_keep_lease(true);
+  options[4].mutable_put()->set_keep_expiry(true);
+  options[5].mutable_put()->set_attach(true);
+  options[6].mutable_put()->set_update(wire::RangePut::APPEND);
+  options.insert(options.end(), {DeleteOp(Key("k")), ReadOp(Key("k")), Nested(Do({PutOp("k")}))});
+  for (const auto& operation : options) EXPECT_EQ(CodeOf(Blind({operation})), wire::INVALID);
+  for (wire::Command command : {If({CountIs(Key("k"), 0)}), If({}, {}, {PutOp("k")})}) {
+    command.mutable_range_transaction()->set_blind(true);
+    EXPECT_EQ(CodeOf(command), wire::INVALID);
+  }
+  EXPECT_EQ(CodeOf(Do({Nested(Blind({PutOp("k")}))})), wire::INVALID);
+  wire::RangeOperation expiring = PutOp("k");
+  expiring.mutable_put()->set_ttl_us(kSecond);
+  EXPECT_EQ(CodeOf(Blind({PutOp("k"), expiring})), std::nullopt);
+}
+
 wire::Command RandomWrites(std::mt19937& random, int depth) {
   const auto key = [&] { return std::string(1, static_cast<char>('a' + random() % 12)); };
   const auto branch = [&] {
@@ -121,7 +143,7 @@ TEST(RangeShapeTest, FindsTheSameDuplicatesAsAPairwiseSearch) {
     const wire::Command command = RandomWrites(random, 2);
     Operations writes;
     const bool duplicates = HasDuplicates(command.range_transaction(), writes);
-    ASSERT_EQ(CodeOf(command).has_value(), duplicates) << "round " << round;
+    ASSERT_EQ(wire::HasDuplicateKey(command.range_transaction()), duplicates) << "round " << round;
     rejected += duplicates ? 1 : 0;
   }
   EXPECT_GT(rejected, 100);
@@ -184,9 +206,9 @@ using Views = std::vector<std::string_view>;
 TEST(RangeReadKeysTest, ListsSingleKeysAndPutsThatHaveHistory) {
   const HistoryStatus history{.enabled = true, .prefix = "h"};
   const auto expect_keys = [&](const wire::Command& command, const Views& expected) {
-    Views listed;
+    std::vector<ReadKey> listed;
     EXPECT_TRUE(ListReadKeys(command, history, listed));
-    EXPECT_EQ(listed, expected);
+    EXPECT_TRUE(std::ranges::equal(listed, expected, {}, &ReadKey::key));
     const std::string encoded = InSession(1, 1, command).SerializeAsString();
     Views guessed;
     GuessReadKeys(encoded, history, guessed);
@@ -196,6 +218,7 @@ TEST(RangeReadKeysTest, ListsSingleKeysAndPutsThatHaveHistory) {
               {"a", "b", "c", "d"});
   expect_keys(PutCommand("h1", "v"), {"h1"});
   expect_keys(PutCommand("other", "v"), {});
+  expect_keys(Blind({PutOp("a"), PutOp("h1"), PutOp("z")}), {"h1"});
 }
 
 TEST(RangeReadKeysTest, RangesLeasesAndThePastCannotBeListed) {
@@ -204,7 +227,7 @@ TEST(RangeReadKeysTest, RangesLeasesAndThePastCannotBeListed) {
   for (const wire::Command& command :
        {leased, Do({PutOp("k", "v", 1)}), Do({Nested(Do({DeleteOp(Under("k"))}))}),
         Do({ReadOp(Key("k"), 1)}), If({Unchanged(Key("k"), 1)}), GrantCommand(1)}) {
-    Views keys;
+    std::vector<ReadKey> keys;
     EXPECT_FALSE(ListReadKeys(command, {}, keys));
   }
 }
