@@ -15,11 +15,6 @@ constexpr std::chrono::seconds kLostLeaderAge{3};
 // After a stall, the data is old at once. The node first gets this many polls to find a leader.
 constexpr int kLostLeaderPolls = 10;
 
-Status HistoryOffStatus() {
-  return OwnError(Code::kFailedPrecondition,
-                  "the etcd API needs history, which is off. Run `quorate history on`");
-}
-
 Status NoAnswerStatus(const Error& cause) {
   Status error = OwnError(Code::kUnavailable, "this node is starting, stopping or overloaded");
   error.detail = ToString(cause);

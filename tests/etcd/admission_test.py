@@ -39,6 +39,27 @@ class HistoryPrefix(EtcdTest):
         self.assertEqual(client.call("Range", key="a").count, 0)
 
 
+class HistorySwitchedOff(EtcdTest):
+    prefix = None
+
+    def test_no_reply_has_a_record_without_its_version(self):
+        """The port notices the change only at its next poll, so each call comes at once."""
+        client = self.grpc()
+        calls = (
+            ("Range", {"key": "a"}),
+            ("Range", {"key": "a", "range_end": "b", "sort_target": "CREATE"}),
+            ("Txn", {"compare": [{"key": "a", "target": "VERSION", "version": 0}]}),
+            ("Put", {"key": "a", "prev_kv": True}),
+        )
+        for method, request in calls:
+            with self.subTest(method=method, request=request):
+                self.cluster.enable_history("")
+                client.call("Put", key="a", value="1")
+                self.cluster.administer("history", "off", "--yes")
+                with self.assertRaisesRegex(GrpcError, "history is off|which is off|switched off"):
+                    client.call(method, **request)
+
+
 class TwoNodes(EtcdTest):
     size = 2
 

@@ -38,6 +38,7 @@ void KeyRead::Start() {
 void KeyRead::OnReply(GetReply& reply) {
   pb::RangeResponse response;
   if (!reply.found) return Respond(reply, response);
+  if (reply.version == 0) return exchange_->Fail(HistoryOffStatus());
   response.set_count(1);
   Item item = ToItem(query_.read.keys.first, reply);
   if (query_.read.keys_only) item.value.clear();

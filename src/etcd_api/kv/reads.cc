@@ -71,11 +71,6 @@ std::vector<std::string> SingleKeysOf(const Footprint& footprint) {
   return keys;
 }
 
-// Records without a version show that history has just been switched off.
-bool MayKeepPrefetched(const std::vector<Item>& items) {
-  return std::ranges::none_of(items, [](const Item& item) { return item.version == 0; });
-}
-
 // Finds a state that meets the level, and then executes one comparison or range at a time on it.
 // Only the first step waits for other nodes, so a missing quorum does not hold up the page queues.
 class ReadOnlyTxn : public std::enable_shared_from_this<ReadOnlyTxn> {
@@ -176,7 +171,7 @@ void ReadOnlyTxn::OnKeys(const std::vector<std::string>& keys, Result<MultiGetRe
     return reply.error().error_class == ErrorClass::kFinal ? FindState()
                                                            : exchange_->Fail(reply.error());
   }
-  if (!MayKeepPrefetched(reply->items)) return FindState();
+  if (!HaveVersions(reply->items)) return FindState();
   UseState(*reply);
   view_->prefetched.Replace(view_->revision, keys, std::move(reply->items));
   Continue();

@@ -231,6 +231,7 @@ void Execution::Scan(const Part& part, const std::string& last) {
   queue.Read({view_->exchange, Range{part.keys.first, last}, std::move(options),
               [self = shared_from_this()](Result<ScanPage> page) {
                 if (!page) return self->OnScanFailed(std::move(page.error()));
+                if (!HaveVersions(page->items)) return self->exchange_.Fail(HistoryOffStatus());
                 self->OnPage(*page);
                 self->Continue();
               }});
@@ -332,6 +333,10 @@ void Execute(ViewPtr view, Query query, std::vector<Part> parts,
   boost::asio::post(loop, [execution = std::make_shared<Execution>(
                                std::move(view), std::move(query), std::move(parts), std::move(done),
                                response)] { execution->Continue(); });
+}
+
+bool HaveVersions(const std::vector<Item>& items) {
+  return std::ranges::none_of(items, [](const Item& item) { return item.version == 0; });
 }
 
 Item ToItem(std::string key, GetReply& reply) {

@@ -102,6 +102,9 @@ void Execute(ViewPtr view, Query query, std::vector<Part> parts,
              std::function<void(Result<RangeResult>)> done,
              const pb::ResponseOp* response = nullptr);
 
+// False if history has just been switched off, which the port notices only at its next poll.
+bool HaveVersions(const std::vector<Item>& items);
+
 // The reply must have found the key.
 Item ToItem(std::string key, GetReply& reply);
 

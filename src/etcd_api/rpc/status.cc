@@ -129,6 +129,11 @@ Status NoMemoryStatus() {
                    "the memory for requests and responses is full (--memory). Back off and retry");
 }
 
+Status HistoryOffStatus() {
+  return OwnError(Code::kFailedPrecondition,
+                  "the etcd API needs history, which is off. Run `quorate history on`");
+}
+
 Status InvalidTokenStatus(std::string detail) {
   return EtcdError(Code::kUnauthenticated, "invalid auth token", std::move(detail));
 }

@@ -52,6 +52,8 @@ inline Status EtcdError(Code code, std::string_view text, std::string detail = {
 Status NoLeaderStatus(std::string detail = {});
 // The call was not executed, because its connection or its user holds too much memory.
 Status NoMemoryStatus();
+// Also for a record without a version, which shows that history has just been switched off.
+Status HistoryOffStatus();
 Status InvalidTokenStatus(std::string detail = {});
 Status WrongPasswordStatus(std::string detail = {});
 
