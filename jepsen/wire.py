@@ -312,6 +312,7 @@ class Reply:
     message: str = ""
     leader_hint: int = 0
     found: bool = False
+    existed: bool | None = None  # of a put, if its key has history
     mod_index: int = 0
     value: bytes = b""
     certificate: Certificate = field(default_factory=Certificate)
@@ -360,6 +361,7 @@ def parse_reply(header, body):
     fields = decode(header)
     reply = parse_error(fields[1][-1]) if 1 in fields else Reply()
     reply.mod_index, reply.found, reply.value = first(fields, 3), bool(first(fields, 4)), body
+    reply.existed = bool(first(fields, 11)) if 11 in fields else None
     reply.explained, reply.repeated = 5 in fields, bool(first(fields, 6))
     reply.create_index, reply.version, reply.lease = first(fields, 8), first(fields, 9), first(fields, 10)
     if 2 in fields:

@@ -66,6 +66,7 @@ int Main(int argc, char** argv) {
   const Syntax syntax = program.syntax().WithCommands();
   syntax.Footer(kNotes);
   Settings settings;
+  settings.program = &program;
   AddGlobalOptions(syntax, settings);
   std::vector<Command> commands = AddWrites(syntax);
   for (const auto add :

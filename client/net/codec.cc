@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "client/call/plain_transaction.h"
 #include "client/net/connection.h"
 #include "client/net/page_codec.h"
 #include "client/net/status_codec.h"
@@ -100,6 +101,7 @@ void FillWatch(wire::WatchRequest& request, const Call& call, std::uint32_t dead
   request.set_first(watch.range.first);
   request.set_last(watch.range.last);
   request.set_previous(watch.previous);
+  request.set_index_only(watch.index_only);
 }
 
 RecordMeta ToRecordMeta(const wire::RecordMeta& from) {
@@ -216,7 +218,9 @@ void Codec::AppendRequest(std::string& out, std::uint64_t request, const Call& c
     }
     default:
       FillHeader(request_, call, deadline_ms);
-      wire::AppendFrame(out, call.operation.type, 0, request, request_, BodyOf(call.request));
+      const std::string_view body = BodyOf(call.request);
+      const auto plain = call.write.prefers_plain_form ? ToPlainCommand(body) : std::nullopt;
+      wire::AppendFrame(out, call.operation.type, 0, request, request_, plain ? *plain : body);
   }
 }
 
@@ -251,6 +255,12 @@ bool ReturnsPrevious(const Call& call) {
   return write != nullptr && write->return_previous;
 }
 
+Found FoundOf(const Operation& operation, const wire::ReplyHeader& header) {
+  if (operation.has_found) return header.found() ? Found::kYes : Found::kNo;
+  if (header.has_existed()) return header.existed() ? Found::kYes : Found::kNo;
+  return Found::kUnknown;
+}
+
 bool TakeResult(const Call& call, wire::WriteResult& result, WriteReply& out) {
   if (call.operation.has_number) {
     const std::string& sum = result.value();
@@ -267,6 +277,7 @@ bool TakeResult(const Call& call, wire::WriteResult& result, WriteReply& out) {
 // For a range transaction whose operations each name one key.
 void TakeKeyResults(wire::RangeTransactionResult& result, TransactionReply& out) {
   out.succeeded = result.succeeded();
+  out.results.reserve(static_cast<std::size_t>(result.results_size()));
   for (wire::RangeOperationResult& one : *result.mutable_results()) {
     ChangeResult& change = out.results.emplace_back();
     change.found = one.count() != 0;
@@ -285,7 +296,7 @@ std::optional<milliseconds> TtlOf(const wire::ReplyHeader& message) {
 
 bool Codec::Take(const Call& call, const wire::Frame& frame, WriteReply& out) const {
   out.revision = reply_.mod_index();
-  out.found = reply_.found();
+  out.found = FoundOf(call.operation, reply_);
   out.repeated = reply_.repeated();
   out.certificate = TakeCertificate();
   const bool wants_result = ReturnsPrevious(call) || call.operation.has_number;
@@ -297,12 +308,13 @@ bool Codec::Take(const Call& call, const wire::Frame& frame, WriteReply& out) co
 bool Codec::Take(const Call& call, const wire::Frame& frame, TransactionReply& out) const {
   wire::WriteResult result;
   if (!Take(call, frame, out.write) || !ParseBody(frame, result)) return false;
-  out.succeeded = result.succeeded();
-  out.results.reserve(static_cast<std::size_t>(result.results_size()));
-  for (wire::OperationResult& one : *result.mutable_results()) {
-    out.results.push_back({.found = one.found(),
-                           .value = std::move(*one.mutable_value()),
-                           .revision = one.mod_index()});
+  const auto& request = std::get<WriteRequest>(call.request);
+  if (!ConvertPlainResult(request.command, result)) return false;
+  wire::RangeTransactionResult& branch = *result.mutable_range_transaction();
+  TakeKeyResults(branch, out);
+  for (const int at : out.succeeded ? request.then_increments : request.otherwise_increments) {
+    if (at >= branch.results_size()) break;
+    out.results[static_cast<std::size_t>(at)].value = std::to_string(branch.results(at).number());
   }
   return true;
 }

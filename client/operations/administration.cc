@@ -82,7 +82,8 @@ internal::CallPtr AsyncCalls::MakeExpectBackups(std::chrono::seconds max_age,
 internal::CallPtr AsyncCalls::MakeChangeGlobal(const GlobalChange& change, const CallOptions& o) {
   static_assert(kMinGlobalWait == std::chrono::microseconds(wire::kMinGlobalWaitUs) &&
                 kMaxGlobalWait == std::chrono::microseconds(wire::kMaxGlobalWaitUs));
-  static constexpr internal::Operation kChange{.name = "change_global", .repeatable = true};
+  static constexpr internal::Operation kChange{
+      .name = "change_global", .has_found = true, .repeatable = true};
   wire::Command command;
   wire::ChangeGlobal& request = *command.mutable_change_global();
   if (change.add) request.set_add(*change.add);

@@ -83,12 +83,25 @@ CallPtr NewRead(const Operation& operation, const AnyReadOptions& o) {
   return call;
 }
 
+// Whether it is the default of ReadOptions::level, which an SLA replaces.
+bool IsDefaultLevel(const Level& level) {
+  return internal::KindOf(level) == LevelKind::kStrong && !level.token &&
+         level.on_unmet == OnUnmet::kWait;
+}
+
 CallPtr NewPointRead(const Operation& operation, const ReadOptions& o) {
   CallPtr call = NewRead(operation, o);
   if (o.explain) call->read.explanation = std::make_shared<Explanation>();
   if (o.sla.empty()) return call;
   if (const auto wrong = internal::Wrong(o.sla)) Reject(*call, Invalid("SLA: " + *wrong));
-  call->read.sla = std::make_unique<internal::SlaProgress>(internal::SlaProgress{.rungs = o.sla});
+  if (call->invalid) return call;
+  Result<Sla> steps = IsDefaultLevel(o.level) ? o.sla : internal::CombineSla(o.sla, o.level);
+  if (!steps) {
+    Reject(*call, internal::Rejected(std::move(steps.error())));
+    return call;
+  }
+  call->read.sla =
+      std::make_unique<internal::SlaProgress>(internal::SlaProgress{.rungs = *std::move(steps)});
   return call;
 }
 

@@ -1,11 +1,12 @@
 // Calls that write keys. Each function defines one operation: its name, validation and encoding.
 #include "client/operations/writes.h"
 
-#include <limits>
+#include <optional>
 #include <utility>
 #include <variant>
 
 #include "client/call/commands.h"
+#include "client/call/plain_transaction.h"
 #include "client/common/fnv.h"
 #include "client/operations/make_call.h"
 #include "client/proto/wire.pb.h"
@@ -58,26 +59,25 @@ std::string EncodeMessage(const Command& command) {
   return encoded;
 }
 
-template <typename AnyTransaction>
-bool Attaches(const AnyTransaction& transaction) {
+// NOLINTNEXTLINE(misc-no-recursion): the Protobuf parser limits the depth
+bool Attaches(const wire::RangeTransaction& transaction) {
   for (const auto* branch : {&transaction.then(), &transaction.otherwise()}) {
-    for (const auto& step : *branch) {
-      if (step.put().attach()) return true;
-      if constexpr (requires { step.transaction(); }) {
-        if (step.has_transaction() && Attaches(step.transaction())) return true;
-      }
+    for (const wire::RangeOperation& step : *branch) {
+      if (step.put().attach() || Attaches(step.transaction())) return true;
     }
   }
   return false;
 }
 
 // A repeat in another session must not report that it has attached a key.
-std::uint64_t FingerprintOf(const std::string& encoded, const WriteOptions& o) {
+std::uint64_t FingerprintOf(const Operation& operation, const std::string& encoded,
+                            const WriteOptions& o) {
   Command command;
-  const bool attaches =
-      o.session && (o.attach || !command.ParseFromString(encoded) ||
-                    Attaches(command.transaction()) || Attaches(command.range_transaction()));
-  return Fnv1a64(encoded) ^ (attaches ? o.session.id() : 0);
+  const bool attaches = o.session && (o.attach || !command.ParseFromString(encoded) ||
+                                      Attaches(command.range_transaction()));
+  const std::optional<std::string> plain =
+      operation.has_plain_form ? internal::ToPlainCommand(encoded) : std::nullopt;
+  return Fnv1a64(plain ? *plain : encoded) ^ (attaches ? o.session.id() : 0);
 }
 
 // Protobuf fields may come in any order, so the key follows the encoded operation.
@@ -89,7 +89,7 @@ void AddIdempotencyKey(internal::Call& call, const WriteOptions& o) {
   std::string& command = std::get<internal::WriteRequest>(call.request).command;
   Command field;
   field.mutable_idempotency()->set_key(key);
-  field.mutable_idempotency()->set_fingerprint(FingerprintOf(command, o));
+  field.mutable_idempotency()->set_fingerprint(FingerprintOf(call.operation, command, o));
   static_cast<void>(field.AppendToString(&command));
   call.write.has_idempotency_key = true;
 }
@@ -144,8 +144,11 @@ CallPtr internal::NewCommandWrite(const Operation& operation, const WriteOptions
 
 CallPtr AsyncCalls::MakePut(std::string_view key, std::string_view value, const WriteOptions& o) {
   static constexpr Operation kPut{.name = "put", .may_attach = true, .has_previous = true};
+  static constexpr Operation kReadingPut{
+      .name = "put", .may_attach = true, .has_previous = true, .has_found = true};
+  const bool reads = o.return_previous || o.ttl != milliseconds(0) || o.lease != 0;
   if (o.attach) NoteAttachedKey(o.session, key);
-  return NewWrite(kPut, o, ValidateKeyAndValue(key, value), [&] {
+  return NewWrite(reads ? kReadingPut : kPut, o, ValidateKeyAndValue(key, value), [&] {
     return EncodeCommand(Command::kPutFieldNumber,
                          {{wire::Put::kKeyFieldNumber, key},
                           {wire::Put::kValueFieldNumber, value},
@@ -157,7 +160,7 @@ CallPtr AsyncCalls::MakePut(std::string_view key, std::string_view value, const 
 }
 
 CallPtr AsyncCalls::MakeDelete(std::string_view key, const WriteOptions& o) {
-  static constexpr Operation kDelete{.name = "delete", .has_previous = true};
+  static constexpr Operation kDelete{.name = "delete", .has_previous = true, .has_found = true};
   return NewWrite(kDelete, o, ValidateKey(key), [&] {
     return EncodeCommand(Command::kDeleteFieldNumber,
                          {{wire::Delete::kKeyFieldNumber, key},
@@ -166,7 +169,7 @@ CallPtr AsyncCalls::MakeDelete(std::string_view key, const WriteOptions& o) {
 }
 
 CallPtr AsyncCalls::MakeIncrement(std::string_view key, std::int64_t by, const WriteOptions& o) {
-  static constexpr Operation kIncrement{.name = "increment", .has_number = true};
+  static constexpr Operation kIncrement{.name = "increment", .has_number = true, .has_found = true};
   return NewWrite(kIncrement, o, ValidateKey(key), [&] {
     return EncodeCommand(Command::kIncrementFieldNumber, {{wire::Increment::kKeyFieldNumber, key},
                                                           {wire::Increment::kByFieldNumber, by}});
@@ -175,7 +178,7 @@ CallPtr AsyncCalls::MakeIncrement(std::string_view key, std::int64_t by, const W
 
 CallPtr AsyncCalls::MakeAppend(std::string_view key, std::string_view value,
                                const WriteOptions& o) {
-  static constexpr Operation kAppend{.name = "append"};
+  static constexpr Operation kAppend{.name = "append", .has_found = true};
   return NewWrite(kAppend, o, ValidateKeyAndValue(key, value), [&] {
     return EncodeCommand(Command::kAppendFieldNumber, {{wire::Append::kKeyFieldNumber, key},
                                                        {wire::Append::kValueFieldNumber, value}});
@@ -183,7 +186,7 @@ CallPtr AsyncCalls::MakeAppend(std::string_view key, std::string_view value,
 }
 
 CallPtr AsyncCalls::MakeTouch(std::string_view key, milliseconds ttl, const WriteOptions& o) {
-  static constexpr Operation kTouch{.name = "touch"};
+  static constexpr Operation kTouch{.name = "touch", .has_found = true};
   Validation<ErrorPtr> valid = ValidateKey(key);
   if (valid) valid = ValidateExpiry(ttl);
   return NewWrite(kTouch, o, std::move(valid), [&] {
@@ -214,7 +217,8 @@ CallPtr AsyncCalls::MakeDeleteRange(const Range& range, std::uint32_t max_keys,
 
 namespace {
 
-constexpr Operation kCompareAndSet{.name = "compare_and_set", .may_attach = true};
+constexpr Operation kCompareAndSet{
+    .name = "compare_and_set", .may_attach = true, .has_found = true};
 
 Field Encode(const Expectation& expect) {
   using wire::CompareAndSet;
@@ -264,144 +268,6 @@ CallPtr internal::MakeReplaceKeepingTtl(std::string_view key, std::uint64_t revi
                           {wire::CompareAndSet::kAttachFieldNumber, o.attach},
                           {wire::CompareAndSet::kKeepTtlFieldNumber, true}});
   });
-}
-
-// Transactions.
-
-namespace {
-
-Validation<ErrorPtr> ValidateChange(const Change& change, bool with_session) {
-  if (change.attach && change.kind != Change::Kind::kPut) {
-    return Invalid("Change::attach applies only to Put");
-  }
-  if (change.attach && !with_session) {
-    return Invalid("Change::attach requires a session");
-  }
-  if (change.ttl != milliseconds(0) && change.kind != Change::Kind::kPut &&
-      change.kind != Change::Kind::kTouch) {
-    return Invalid("Change::ttl applies only to Put and Touch");
-  }
-  if (change.lease != 0 && (change.kind != Change::Kind::kPut || change.attach)) {
-    return Invalid("Change::lease applies only to a Put without `attach`");
-  }
-  if (auto valid = ValidateExpiry(change.ttl, change.lease); !valid) return valid;
-  return ValidateKeyAndValue(change.key, change.value);
-}
-
-Validation<ErrorPtr> ValidateTransaction(const Transaction& transaction, bool with_session) {
-  const std::size_t parts =
-      transaction.when.size() + transaction.then.size() + transaction.otherwise.size();
-  if (parts > wire::kMaxTransactionParts) {
-    return internal::Rejected(
-        internal::MakeError(ErrorCode::kTooLarge, ErrorClass::kFinal,
-                            "a transaction of " + std::to_string(parts) +
-                                " comparisons and operations is too large: at most " +
-                                std::to_string(wire::kMaxTransactionParts) + " are allowed",
-                            parts, wire::kMaxTransactionParts));
-  }
-  for (const Compare& compare : transaction.when) {
-    const auto* value = std::get_if<std::string>(&compare.with);
-    auto valid = ValidateKeyAndValue(compare.key, value != nullptr ? *value : "");
-    if (!valid) return valid;
-  }
-  for (const auto* branch : {&transaction.then, &transaction.otherwise}) {
-    for (const Change& change : *branch) {
-      if (auto valid = ValidateChange(change, with_session); !valid) return valid;
-    }
-  }
-  return {};
-}
-
-// Rewrites <= and >= to an equivalent < or >, if one exists. This is part of the fingerprint of an
-// idempotency key, so a change would make a retry by another release count as a different write.
-void PreferStrictRelation(wire::Compare& compare) {
-  using Int = std::numeric_limits<std::int64_t>;
-  constexpr std::uint64_t kNoIndex = std::numeric_limits<std::uint64_t>::max();  // no key has it
-  const bool at_most = compare.relation() == wire::Compare::LESS_OR_EQUAL;
-  if (!at_most && compare.relation() != wire::Compare::GREATER_OR_EQUAL) return;
-  if (compare.has_number()) {
-    if (compare.number() == (at_most ? Int::max() : Int::min())) return;
-    compare.set_number(compare.number() + (at_most ? 1 : -1));
-  } else if (compare.has_value()) {
-    if (!at_most) return;  // A string has an immediate successor, but no predecessor.
-    compare.mutable_value()->push_back('\0');
-  } else if (compare.mod_index() == (at_most ? kNoIndex : 0)) {
-    compare.set_mod_index(kNoIndex);
-    return compare.set_relation(wire::Compare::NOT_EQUAL);
-  } else {
-    compare.set_mod_index(at_most ? compare.mod_index() + 1 : compare.mod_index() - 1);
-  }
-  compare.set_relation(at_most ? wire::Compare::LESS : wire::Compare::GREATER);
-}
-
-void Fill(wire::Compare& out, const Compare& from) {
-  out.set_key(from.key);
-  out.set_relation(static_cast<wire::Compare::Relation>(from.relation));
-  if (const auto* revision = std::get_if<std::uint64_t>(&from.with)) {
-    out.set_mod_index(*revision);
-  } else if (const auto* number = std::get_if<Compare::Integer>(&from.with)) {
-    out.set_number(number->value);
-  } else {
-    out.set_value(std::get<std::string>(from.with));
-  }
-  PreferStrictRelation(out);
-}
-
-void Fill(wire::Operation& out, const Change& from) {
-  switch (from.kind) {
-    case Change::Kind::kPut:
-      out.mutable_put()->set_key(from.key);
-      out.mutable_put()->set_value(from.value);
-      out.mutable_put()->set_attach(from.attach);
-      out.mutable_put()->set_ttl_us(ToMicroseconds(from.ttl));
-      out.mutable_put()->set_lease(from.lease);
-      return;
-    case Change::Kind::kDelete:
-      out.mutable_delete_()->set_key(from.key);
-      return;
-    case Change::Kind::kIncrement:
-      out.mutable_increment()->set_key(from.key);
-      out.mutable_increment()->set_by(from.by);
-      return;
-    case Change::Kind::kAppend:
-      out.mutable_append()->set_key(from.key);
-      out.mutable_append()->set_value(from.value);
-      return;
-    case Change::Kind::kGet:
-      out.set_get(from.key);
-      return;
-    case Change::Kind::kTouch:
-      out.mutable_touch()->set_key(from.key);
-      out.mutable_touch()->set_ttl_us(ToMicroseconds(from.ttl));
-      return;
-  }
-}
-
-std::string Encode(const Transaction& transaction) {
-  wire::Command command;
-  wire::Transaction& out = *command.mutable_transaction();
-  for (const Compare& compare : transaction.when) Fill(*out.add_compare(), compare);
-  for (const Change& change : transaction.then) Fill(*out.add_then(), change);
-  for (const Change& change : transaction.otherwise) Fill(*out.add_otherwise(), change);
-  return EncodeMessage(command);
-}
-
-}  // namespace
-
-CallPtr AsyncCalls::MakeExecute(const Transaction& transaction, const WriteOptions& o) {
-  static constexpr Operation kTransaction{.name = "transaction"};
-  for (const auto* branch : {&transaction.then, &transaction.otherwise}) {
-    for (const Change& change : *branch) {
-      if (change.attach) NoteAttachedKey(o.session, change.key);
-    }
-  }
-  CallPtr call = NewWrite(kTransaction, o, ValidateTransaction(transaction, bool(o.session)),
-                          [&] { return Encode(transaction); });
-  const std::size_t bytes = BodyOf(call->request).size();
-  if (bytes > wire::kMaxTransactionBytes) {
-    Reject(*call, TooLarge("a transaction", bytes, wire::kMaxTransactionBytes));
-  }
-  return call;
 }
 
 }  // namespace quorate

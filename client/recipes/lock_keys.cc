@@ -57,7 +57,7 @@ Range RangeOfLock(std::string_view lock) {
 }
 
 Range RangeSpanning(std::string_view one, std::string_view other) {
-  return {.first = std::string(std::min(one, other)), .last = KeyAfter(std::max(one, other))};
+  return {std::string(std::min(one, other)), KeyAfter(std::max(one, other))};
 }
 
 Change PutAttached(std::string key, std::string_view value) {

@@ -27,7 +27,7 @@ std::string LastWaiterKey(std::string_view lock) {
 
 // Tickets consist of hexadecimal digits, so they sort before the `last` key.
 RangeCompare NoWaiters(std::string_view lock) {
-  return RangeCompare::Missing(Range{.first = WaiterPrefix(lock), .last = LastWaiterKey(lock)});
+  return RangeCompare::Missing(Range{WaiterPrefix(lock), LastWaiterKey(lock)});
 }
 
 Compare NoLastWaiter(std::string_view lock) {
@@ -66,7 +66,7 @@ void LockQueue::OnJoined(const TransactionReply& reply) {
 }
 
 Range LockQueue::BeginScan() {
-  Range range{.first = own_key_, .last = own_key_};
+  Range range{own_key_, own_key_};
   if (!front_known_) {
     predecessor_.clear();
     range.first = prefix_;

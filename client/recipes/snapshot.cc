@@ -67,14 +67,9 @@ class SnapshotOperation final : public ComposedOperation<SnapshotReader> {
 
 namespace {
 
-ScanOptions AtSnapshot(const Token& token, ScanOptions options) {
+template <typename AnyReadOptions>
+AnyReadOptions AtSnapshot(const Token& token, AnyReadOptions options) {
   options.level = AsOf(token).Else(options.level.on_unmet);
-  return options;
-}
-
-ReadOptions AtSnapshot(const Token& token, ReadOptions options) {
-  options.level = AsOf(token).Else(options.level.on_unmet);
-  options.sla.clear();
   return options;
 }
 

@@ -141,6 +141,27 @@ std::optional<std::string> Wrong(const Sla& sla) {
   return std::nullopt;
 }
 
+Result<Sla> CombineSla(Sla sla, const Level& level) {
+  const auto reject = [](const std::string& what) {
+    return tl::make_unexpected(InvalidError(what + ": omit one of the two"));
+  };
+  if (level.on_unmet != OnUnmet::kWait) {
+    return reject("an SLA decides by itself what happens if a level is unmet, so it excludes on-unmet");
+  }
+  const bool has_token = level.token && *level.token;
+  const bool is_eventual = Implies(kEventual, level);
+  for (Rung& step : sla) {
+    const Level combined = has_token ? step.level & AtLeast(*level.token) : step.level;
+    const bool may_serve_less = step.level.on_unmet == OnUnmet::kServeAnyway && !is_eventual;
+    if (may_serve_less || Wrong(combined) || !Implies(combined, level)) {
+      return reject("the SLA's step " + ToString(step.level) + " does not guarantee the level " +
+                    ToString(level));
+    }
+    step.level = combined;
+  }
+  return sla;
+}
+
 }  // namespace internal
 
 // As text.

@@ -33,4 +33,7 @@ inline bool AlwaysNeedsQuorum(const Level& level) {
 // Whatever satisfies `level` satisfies `weaker`.
 bool Implies(const Level& level, const Level& weaker);
 
+// Adds the level's token to each step. kInvalid: a step would still not satisfy the level.
+Result<Sla> CombineSla(Sla sla, const Level& level);
+
 }  // namespace quorate::internal

@@ -154,7 +154,7 @@ std::string_view ToString(Decision decision) {
 }
 
 Range Range::Prefix(std::string_view prefix) {
-  Range range{.first = std::string(prefix), .last = std::string(prefix)};
+  Range range{std::string(prefix), std::string(prefix)};
   // The least key above all that start with the prefix: drop trailing 0xff, then add one to the
   // last byte.
   while (!range.last.empty() && static_cast<unsigned char>(range.last.back()) == 0xff) {

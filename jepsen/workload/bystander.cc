@@ -311,7 +311,7 @@ class Bystander {
     const std::string key = prefix_ + "renewed";
     if (has_renewed_key_) {
       const auto touched = Timed("touch", [&] { return client_.Touch(key, ttl_); });
-      if (touched) has_renewed_key_ = RecordHeld("renewed key", touched->found);
+      if (touched) has_renewed_key_ = RecordHeld("renewed key", touched->found == Found::kYes);
     } else if (Timed("put", [&] { return client_.Put(key, "up", WriteOptions().Ttl(ttl_)); })) {
       has_renewed_key_ = RecordHeld("renewed key", true);
     }

@@ -91,7 +91,7 @@ awaitable<void> DeleteHoldersKey(Worker& worker, std::string key) {
   Operation operation = worker.Begin("delete", key);
   const auto reply = co_await worker.client().AsyncDelete(key, use_awaitable);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
-  operation["result"] = reply->found ? 1 : 0;
+  operation["result"] = reply->found == Found::kYes ? 1 : 0;
   worker.Succeed(std::move(operation), *reply);
 }
 

@@ -43,7 +43,7 @@ awaitable<void> Delete(Worker& worker, std::string key) {
   CallForms forms = worker.forms(operation);
   const auto reply = co_await forms.Apply(change, options);
   if (!reply) co_return worker.Fail(std::move(operation), reply.error());
-  operation["result"] = reply->found ? 1 : 0;
+  operation["result"] = reply->found == Found::kYes ? 1 : 0;
   worker.Succeed(std::move(operation), *reply);
 }
 

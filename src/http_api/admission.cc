@@ -44,7 +44,7 @@ CallPlan PlanOf(const Route& route, const Exchange& exchange) {
     const bool scans = handler == GetKeys && exchange.parameters.keys.empty();
     const std::size_t subject = std::hash<std::string_view>()(exchange.request.target);
     const Lane lane = scans ? Lane::kScan : Lane::kLookup;
-    return {quorum == QuorumUse::kNever ? Lane::kLocal : lane,
+    return {quorum == QuorumUse::kNever && exchange.parameters.sla.empty() ? Lane::kLocal : lane,
             {scans ? kScanWeight : bytes, true, subject},
             IsPlainStrongRead(exchange.parameters)};
   }

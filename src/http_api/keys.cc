@@ -1,9 +1,11 @@
 // Handlers for one key. Its ETag is the index of the write that produced its value.
+#include <cstddef>
 #include <optional>
 #include <utility>
 #include <vector>
 
 #include "client/common/quantity.h"
+#include "src/format/input_limits.h"
 #include "src/format/line.h"
 #include "src/http_api/exchange.h"
 
@@ -40,6 +42,17 @@ Error PreconditionFailed() {
   return error;
 }
 
+// A transaction would accept more than the same write without a condition.
+Error ValueTooLarge(std::size_t bytes) {
+  Error error;
+  error.code = ErrorCode::kTooLarge;
+  error.have = bytes;
+  error.want = input_limits::kMaxPutBytes;
+  error.detail = "a value of " + std::to_string(bytes) + " bytes exceeds the limit of " +
+                 std::to_string(error.want);
+  return error;
+}
+
 void AddRecordHeaders(HttpReply& reply, const GetReply& got) {
   auto& headers = reply.headers;
   if (got.ttl) headers.emplace_back("Quorate-Ttl-Ms", std::to_string(got.ttl->count()));
@@ -67,10 +80,10 @@ HttpReply ReplyTo(const Written& written, const WriteReply& write) {
   // These operations need an existing key.
   const bool needs_key =
       written.kind == Change::Kind::kDelete || written.kind == Change::Kind::kTouch;
-  if (needs_key) json["found"] = write.found;
+  if (needs_key) json["found"] = write.found == Found::kYes;
   if (written.return_previous) AddPrevious(json, write);
   AddWriteFields(json, write);
-  const bool key_missing = needs_key && !write.found;
+  const bool key_missing = needs_key && write.found == Found::kNo;
   json["error"] =
       key_missing ? Json{{"code", "KEY_NOT_FOUND"}, {"message", "key not found"}} : Json();
   HttpReply reply = {.status = key_missing ? 404U : 200U,
@@ -110,7 +123,7 @@ void Write(const Exchange& exchange, Change::Kind kind) {
 WriteReply AsPlainWrite(const TransactionReply& executed) {
   WriteReply write = executed.write;
   for (const ChangeResult& result : executed.results) {
-    write.found = result.found;
+    write.found = result.found ? Found::kYes : Found::kNo;
     write.number = ParseNumber<std::int64_t>(result.value).value_or(0);
   }
   return write;
@@ -153,6 +166,8 @@ void WriteKey(const Exchange& exchange, Change::Kind kind) {
     return exchange.respond(ErrorReply(
         400, "INVALID", "return-previous cannot be combined with If-Match or If-None-Match"));
   }
+  const std::size_t bytes = exchange.request.body.size();
+  if (bytes > input_limits::kMaxPutBytes) return exchange.respond(ErrorReply(ValueTooLarge(bytes)));
   WriteIf(exchange, kind);
 }
 

@@ -33,8 +33,8 @@ class KeySpace : public ReadableState {
   // Like Delete(), for a caller that has the key's current record, which history then need not
   // read again.
   virtual void DeleteRecord(std::string_view key, const SharedRecord& /*current*/) { Delete(key); }
-  // True if the last Put() is known to have created its key. Only history reads replaced records.
-  virtual bool PutCreatedKey() const { return false; }
+  // Whether the key of the last Put() existed, if that is known. Only history reads that record.
+  virtual std::optional<bool> PutReplacedKey() const { return std::nullopt; }
   // True once the current entry has copied wire::kMaxVisitedBytes of replaced records into history.
   // A command that deletes in steps then leaves the remaining keys to its next step.
   virtual bool StepIsFull() const { return false; }

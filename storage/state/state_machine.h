@@ -94,6 +94,7 @@ struct Applied {
   Outcome outcome = Outcome::kDone;
   bool found = false;       // the key existed before; a plain put does not look, and says so of any
   bool repeated = false;    // executed before, with this answer: a write of a session
+  std::optional<bool> existed{};  // as in wire::ReplyHeader. Unlike `found`, it is not stored
   std::uint64_t have = 0;   // a number, as the outcome says
   raft::Position executed;  // of the entry that was executed: of this one, unless it is repeated
   std::string result;       // an encoded wire::WriteResult; empty: nothing to say

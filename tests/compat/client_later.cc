@@ -52,9 +52,9 @@ void CheckTimeToLive(Client& client) {
   const auto items = client.ScanAll(Range::Prefix(key));
   CHECK("Item::ttl", items && items->items.size() == 1 && items->items[0].ttl > 30s);
   const auto touched = client.AsyncTouch(key, 0s, boost::asio::use_future).get();
-  CHECK("Touch", touched && touched->found && !client.Get(key)->ttl);
+  CHECK("Touch", touched && touched->found == Found::kYes && !client.Get(key)->ttl);
   const auto absent = client.Touch("compat/later/absent", 1s, {.timeout = 2s});
-  CHECK("Touch", absent && !absent->found);
+  CHECK("Touch", absent && absent->found == Found::kNo);
   const auto executed = client.Execute(
       Transaction().Then(Change::Put(key, "2").Ttl(300ms)).Then(Change::Touch("compat/none", 1s)));
   CHECK("Change::Touch", executed && executed->results.size() == 2 && !executed->results[1].found);
@@ -86,7 +86,7 @@ void CheckGlobalPrefixes(Client& client) {
   const GlobalChange add{.add = "compat-global/", .remove = {}, .wait = kMinGlobalWait};
   const Result<GlobalReply> added = client.ChangeGlobal(add);
   CHECK("ChangeGlobal", added && added->prefixes.size() == 1 && added->wait < kMaxGlobalWait &&
-                            !added->write.found);
+                            added->write.found == Found::kNo);
   const auto got = client.Get("compat-global/key", {.level = kStrongLocal});
   CHECK("kStrongLocal", got && kStrongLocal.local &&
                             (got->certificate.keys_current || got->certificate.age == 0us));
@@ -159,10 +159,7 @@ void CheckLater(Client& client) {
   CHECK("ScanOptions::single_page", page && (page->next || page->resume == "compat/later/b"));
   std::string keys;
   const auto each = client.ForEach(range, [&](Item& item) { return !(keys += item.key).empty(); });
-  CHECK("ForEach",
-        each && each->count == 2 && each->states == 1 && keys == "compat/later/acompat/later/b");
-  const auto [visited, states] = each.value_or(ScanSummary());
-  CHECK("ScanSummary in a structured binding", visited == 2 && states == 1);
+  CHECK("ForEach", each && each->count == 2 && keys == "compat/later/acompat/later/b");
   CHECK("ScanSummary::position", each && all && each->position.index >= all->position().index);
   const auto level = client.ScanAll(range, ScanOptions().Separator("/").PrefixBytes(7));
   CHECK("ScanOptions::separator, prefix_bytes", level && level->count == 1 &&
@@ -185,6 +182,7 @@ void CheckLater(Client& client) {
 
   const auto deleted = client.DeleteAll(range);
   CHECK("DeleteAll", deleted && deleted->deleted >= 3);
+  CHECK("DeleteRangeReply::steps", deleted && deleted->steps == 1);
   CHECK("Options", Options().WaitForNodes().Timeout(1s).wait_for_nodes);
   CheckCompoundDurations();
   CheckTimeToLive(client);

@@ -255,7 +255,7 @@ void Replies() {
   CHECK("Member, SnapshotTaken, CallEvent, Item",
         member.leader && taken.files == 1 && event.attempts == 1 && item.revision == 1);
   const WriteReply write{.revision = 1,
-                         .found = true,
+                         .found = Found::kYes,
                          .previous = "p",
                          .previous_revision = 2,
                          .number = 3,
@@ -270,7 +270,7 @@ void Replies() {
             transaction.write.repeated);
   CHECK("Range", Range::All().first.empty() && Range::All().last.empty() &&
                      Range::Prefix("ab").first == "ab" && Range::Prefix("ab").last == "ac" &&
-                     Range{.first = "a", .last = "b"}.last == "b");
+                     Range{"a", "b"}.last == "b");
 }
 
 void Handlers() {

@@ -8,7 +8,7 @@ from harness.all_features.messages import access_basis
 from wire import Code
 
 ACCESS = 13  # a type of frame
-CHANGE_ACCESS, OPENING, RANGE_TRANSACTION = 17, 20, 21  # fields of Command
+CHANGE_ACCESS, OPENING, RANGE_TRANSACTION, CHANGE_HISTORY = 17, 20, 21, 22  # fields of Command
 RANGE_RESULT = 8  # a field of WriteResult
 DEADLINE_MS = 30_000
 FULL = range(2, 7)  # The results of these seqs fill a session.
@@ -112,6 +112,12 @@ class Fields(unittest.TestCase):
             self.assertEqual(scan((7, wire.first(page.result, 3)), (13, 1)).code, Code.OK)  # close
             self.assertEqual(after(page).code, Code.CURSOR_EXPIRED)
 
+    def test_a_watch_with_index_only_shows_no_key_or_value(self):
+        before, first, _ = (self.connection.put(key, b"v", DEADLINE_MS).mod_index for key in (b"v", b"w/1", b"w/2"))
+        request = wire.encode((2, wire.Token(index=before).encode()), (3, b"w/"), (4, b"w0"), (12, 1))
+        page = self.connection.call_many([(wire.WATCH, request, b"")])[0].result
+        self.assertEqual(page[1], [wire.encode((2, first))])
+
     def test_range_opening(self):
         def acquire(token, or_open_only=0):
             key = b"lock/%d" % self.session
@@ -125,6 +131,11 @@ class Fields(unittest.TestCase):
             [(reply.repeated, wire.first(wire.decode(wire.first(reply.result, RANGE_RESULT)), 1)) for reply in replies],
             [(False, 1), (True, 1), (False, 0)],
         )
+
+    def test_a_put_says_whether_a_key_with_history_existed(self):
+        self.assertTrue(self.write(wire.encode((CHANGE_HISTORY, wire.encode((1, b"history/"))))).ok)
+        replies = [self.connection.put(key, b"", DEADLINE_MS) for key in (b"history/a", b"history/a", b"other")]
+        self.assertEqual([reply.existed for reply in replies], [False, True, None])
 
     def test_the_handshake_names_the_feature_version_of_the_cluster(self):
         self.assertEqual(self.connection.cluster_feature_version, self.connection.feature_version)

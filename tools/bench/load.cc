@@ -112,8 +112,8 @@ void LoadThread::Issue(Client& client, LoadClock::time_point due) {
 
 void LoadThread::IssueScan(Client& client, const Workload::Operation& operation,
                            LoadClock::time_point due) {
-  const Range range{.first = std::string(plan_.workload->Key(operation.key).view()),
-                    .last = std::string(plan_.workload->Key(operation.end).view())};
+  const Range range{std::string(plan_.workload->Key(operation.key).view()),
+                    std::string(plan_.workload->Key(operation.end).view())};
   const std::uint64_t expected = operation.end - operation.key;
   client.AsyncScanAll(range, {.level = plan_.read.level, .node = plan_.read.node},
                       [this, &client, expected, due](const Result<ScanPage>& reply) {

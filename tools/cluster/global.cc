@@ -49,7 +49,7 @@ ExitCode ChangeGlobalPrefixes(const Settings& settings, const GlobalChange& chan
   Client client(settings.client_options());
   const auto reply = client.ChangeGlobal(change, {.node = settings.node});
   if (!reply) return Report(settings, Json(), reply.error());
-  if (change.remove && !reply->write.found) {
+  if (change.remove && reply->write.found == Found::kNo) {
     PrintError("'" + Escape(*change.remove) + "' was not a global prefix");
   }
   settings.json ? PrintJsonReply(settings, GlobalReplyJson(*reply)) : PrintGlobalReply(*reply);

@@ -1,5 +1,8 @@
 #include "tools/common/read_arguments.h"
 
+#include "client/types/level.h"
+#include "src/flags/program.h"
+
 namespace quorate::tools {
 namespace {
 
@@ -20,9 +23,23 @@ Level ReadArguments::level() const {
 }
 
 ReadOptions ReadArguments::options(const Settings& settings) const {
-  ReadOptions options{.level = level(), .node = settings.node, .explain = explain};
-  if (!sla.empty()) options.sla = ParseSla(sla).value_or(Sla{});
-  return options;
+  return {.level = level(), .node = settings.node, .explain = explain};
+}
+
+// The SLA replaces the default level, which --print-config also writes. As a flag, it overrides the
+// level of a variable or the file too. It never overrides a token or a past state.
+Result<ReadOptions> ReadArguments::OptionsWithSla(const Settings& settings) const {
+  ReadOptions result = options(settings);
+  if (sla.empty()) return result;
+  result.sla = ParseSla(sla).value_or(Sla{});
+  const Program& program = *settings.program;
+  const bool overrides = program.OnCommandLine("get.sla");
+  Level& asked = result.level;
+  if (!program.OnCommandLine("get.read") && (overrides || read == ToString(kStrong))) {
+    asked = {.token = asked.token, .on_unmet = asked.on_unmet, .as_of = asked.as_of};
+  }
+  if (overrides && !program.OnCommandLine("get.on-unmet")) asked.on_unmet = OnUnmet::kWait;
+  return internal::CombineSla(result.sla, asked).map([&](const Sla&) { return result; });
 }
 
 void AddLevelOptions(Syntax command, ReadArguments& arguments, ReadLevels levels) {
@@ -51,7 +68,7 @@ void AddReadOptions(Syntax command, ReadArguments& arguments) {
   command
       .Option("--sla", arguments.sla,
               "List read levels in order of preference, with latency budgets: 'strong@20ms > "
-              "bounded:200ms@10ms > eventual'. Overrides --on-unmet, and any --read except as-of")
+              "bounded:200ms@10ms > eventual'. With --read session:TOKEN, each step also includes the token")
       .Check([](const std::string& text) { return Complaint(ParseSla(text)); }, "SLA")
       .HiddenWhileEmpty();  // as above
   command

@@ -11,12 +11,14 @@ namespace quorate::tools {
 
 struct ReadArguments {
   std::string read = "strong";
-  std::string sla{};       // not empty: instead of `read`
+  std::string sla{};
   std::string on_unmet{};  // empty: as --read says
   bool explain = false;
 
   Level level() const;
-  ReadOptions options(const Settings& settings) const;
+  ReadOptions options(const Settings& settings) const;  // without the SLA
+  // For `get`. kInvalid: the SLA conflicts with the level.
+  Result<ReadOptions> OptionsWithSla(const Settings& settings) const;
   const std::string& name() const { return sla.empty() ? read : sla; }  // as it was asked for
 };
 

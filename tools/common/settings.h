@@ -13,6 +13,10 @@
 #include "src/flags/syntax.h"
 #include "tools/common/request_ids.h"
 
+namespace quorate {
+class Program;
+}
+
 namespace quorate::tools {
 
 constexpr std::chrono::hours kLongest{1};  // that any command waits
@@ -33,6 +37,7 @@ struct Settings {
   std::vector<std::string> routes{};  // each FROM=TO
   // With -v or --json, clients made from client_options() record their requests here.
   std::shared_ptr<RequestIds> request_ids = std::make_shared<RequestIds>();
+  const Program* program = nullptr;  // tells which settings are on the command line
 
   std::chrono::milliseconds deadline() const;
   Options client_options() const;

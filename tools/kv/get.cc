@@ -70,8 +70,8 @@ ExitCode Refuse(const Settings& settings, Client& client, const GetArguments& ar
   return code;
 }
 
-ExitCode GetOne(const Settings& settings, Client& client, const GetArguments& arguments) {
-  const ReadOptions options = arguments.read.options(settings);
+ExitCode GetOne(const Settings& settings, Client& client, const GetArguments& arguments,
+                const ReadOptions& options) {
   const Result<GetReply> reply = client.Get(arguments.keys[0], options);
   if (!reply) return Refuse(settings, client, arguments, reply);
   Json json = AskedJson(arguments);
@@ -100,8 +100,8 @@ void PrintItems(const std::vector<Item>& items) {
   }
 }
 
-ExitCode GetSeveral(const Settings& settings, Client& client, const GetArguments& arguments) {
-  const ReadOptions options = arguments.read.options(settings);
+ExitCode GetSeveral(const Settings& settings, Client& client, const GetArguments& arguments,
+                    const ReadOptions& options) {
   const Result<MultiGetReply> reply = client.MultiGet(arguments.keys, options);
   if (!reply) return Refuse(settings, client, arguments, reply);
   std::unordered_map<std::string, const Item*> found;
@@ -152,13 +152,14 @@ Command AddGet(Syntax app) {
       "  quorate get colour --json\n"
       "  quorate get photo > copy.jpg");
   return {.syntax = get, .run = [arguments](const Settings& settings, Interrupt&) {
-            if (!arguments->read.sla.empty() && arguments->read.level().as_of) {
-              PrintError("--sla reads the current state: omit it, or omit --read as-of");
+            const Result<ReadOptions> options = arguments->read.OptionsWithSla(settings);
+            if (!options) {
+              PrintError("--sla conflicts with --read or --on-unmet: " + options.error().detail);
               return kExitUsage;
             }
             Client client(settings.client_options());
-            return arguments->keys.size() == 1 ? GetOne(settings, client, *arguments)
-                                               : GetSeveral(settings, client, *arguments);
+            return arguments->keys.size() == 1 ? GetOne(settings, client, *arguments, *options)
+                                               : GetSeveral(settings, client, *arguments, *options);
           }};
 }
 

@@ -97,10 +97,10 @@ ExitCode Delete(const Settings& settings, Interrupt& interrupt, const WriteArgum
   Client client(settings.client_options());
   const auto reply = client.Delete(arguments.key, arguments.options(settings));
   Json json = KeyJson(arguments.key);
-  if (reply) json["found"] = reply->found;
+  if (reply) json["found"] = reply->found == Found::kYes;
   AddPrevious(settings, arguments, json, reply);
   const ExitCode code = FinishWrite(settings, std::move(json), reply);
-  if (code != kExitOk || reply->found) return code;
+  if (code != kExitOk || reply->found == Found::kYes) return code;
   if (!settings.json) PrintError("key not found: nothing to delete");
   return kExitNotFound;
 }
@@ -152,9 +152,9 @@ ExitCode Touch(const Settings& settings, Interrupt& interrupt, const WriteArgume
   Client client(settings.client_options());
   const auto reply = client.Touch(arguments.key, arguments.Ttl(), arguments.options(settings).Ttl({}));
   Json json = KeyJson(arguments.key);
-  if (reply) json["found"] = reply->found;
+  if (reply) json["found"] = reply->found == Found::kYes;
   const ExitCode code = FinishWrite(settings, std::move(json), reply);
-  if (code != kExitOk || reply->found) return code;
+  if (code != kExitOk || reply->found == Found::kYes) return code;
   if (!settings.json) PrintError("key not found");
   return kExitNotFound;
 }
@@ -295,13 +295,13 @@ Command AddDelete(Syntax app) {
   AddReturnPrevious(del, *arguments);
   AddRangeOptions(del, key, arguments->range);
   del.Footer(
-      "A range is deleted in batches. Each batch is atomic, but readers may see a partly deleted "
-      "range.\n"
-      "If a batch fails, the error message includes a command that resumes the deletion.\n"
+      "Without --step, a range that fits one transaction is deleted at one index. A larger one takes\n"
+      "several atomic steps, and the command says so (--json: steps). If a step fails, the error\n"
+      "message includes a command that resumes the deletion.\n"
       "A range prints the number of deleted keys, or with --return-previous their KEY<tab>VALUE\n"
-      "lines (--json: previous_items). If stdout fails or a batch's outcome is unknown, that batch\n"
-      "is printed on stderr. With both --return-previous and --idempotency-key, the range is one\n"
-      "batch, and no key is deleted if the values exceed 1,920 KiB.\n"
+      "lines (--json: previous_items). If stdout fails or a step's outcome is unknown, its records\n"
+      "are printed on stderr. With both --return-previous and --idempotency-key, the range is one\n"
+      "step, and no key is deleted if the values exceed 1,920 KiB.\n"
       "To delete every key, use --prefix '' --yes.\n"
       "Exit codes: 0 deleted, 3 no key found.\n"
       "Examples:\n"

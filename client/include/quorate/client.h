@@ -37,7 +37,7 @@
 //   fails or rejects them. There is one connection to a node, which all calls share.
 // - When every endpoint refuses, calls end with kCannotConnect after about a tenth of a second, not
 //   at the deadline, unless Options::wait_for_nodes is set.
-// - Keys of 1 byte to 4 KiB, values of up to 1 MiB (almost 1.5 MiB in a range transaction). Calls
+// - Keys of 1 byte to 4 KiB, values of up to 1 MiB (almost 1.5 MiB in a transaction). Calls
 //   beyond Options::max_pending_bytes fail with kOverloaded.
 // - No call throws, but for the one misuse named below, and exceptions from its own callbacks.
 #pragma once
@@ -84,6 +84,10 @@
 
 namespace quorate {
 
+namespace internal {
+class ToolCalls;
+}  // namespace internal
+
 // Thread-safe, except for destruction. Handlers run on the loop's thread, or on their associated
 // executor if they have one; those that take long hold up everything else on the loop. What a
 // handler throws reaches whoever runs the loop; the owned thread reports it to Observer::on_log and
@@ -128,7 +132,7 @@ class Client : public AsyncLeaseCalls {
   Result<WriteReply> Append(std::string_view key, std::string_view value,
                             const WriteOptions& o = {});
   // Gives a key another time to live, as WriteOptions::ttl does, or takes it away: zero. Its value
-  // and revision stay. An absent key: WriteReply::found is false.
+  // and revision stay. An absent key: WriteReply::found is Found::kNo.
   Result<WriteReply> Touch(std::string_view key, std::chrono::milliseconds ttl,
                            const WriteOptions& o = {});
   Result<TransactionReply> Execute(const Transaction& transaction, const WriteOptions& o = {});
@@ -138,8 +142,8 @@ class Client : public AsyncLeaseCalls {
   // to go on. Several steps together are not atomic.
   Result<DeleteRangeReply> DeleteRange(const Range& range, std::uint32_t max_keys,
                                        const WriteOptions& o = {});
-  // All steps, one after the other. After an error, what was deleted stays so: begin again.
-  // Use Range::Prefix(): {"cache/"} has no end, and also deletes every later key.
+  // Deletes a range that fits one range transaction at one index, and a larger one in steps
+  // (DeleteRangeReply::steps). After an error, the finished steps stay: call it again.
   Result<DeleteRangeReply> DeleteAll(const Range& range, const WriteOptions& o = {});
   // Reads the key, calls `function` on this thread, and writes its result if the key is unchanged.
   // After a conflict it backs off and starts again. The result is applied at most once.
@@ -203,15 +207,13 @@ class Client : public AsyncLeaseCalls {
   // connection broke.
   Result<ScanPage> ScanNext(Cursor cursor, const ScanOptions& o = {});
   // Every item of the range, in the order of keys, with one page in memory; `each` may take the
-  // item, and ends the scan with false. If a cursor expires (its node died, or a page took longer
-  // than 30 s), the scan goes on behind the last item, in a later state (any other, without session
-  // guarantees): see ScanSummary::states. With count_only it ends there with kCursorExpired.
-  // A scan with AsOf() continues in the same state, on any node. With count_only it starts again,
-  // at most twice.
+  // item, and ends the scan with false. All items are from the state of the first page. If the
+  // cursor is lost, the scan continues on any node, provided that the rest of the range has history
+  // or is known to be unchanged. Otherwise it fails with kCursorExpired, or kDiverged after a restore.
   Result<ScanSummary> ForEach(const Range& range, const std::function<bool(Item&)>& each,
                               const ScanOptions& o = {});
-  // The whole range as one page, all at one index and all in memory. If a cursor expires, it begins
-  // anew, at most twice.
+  // The whole range as one page, all at one index and all in memory. Where ForEach() would fail
+  // with kCursorExpired, it starts again, at most twice.
   Result<ScanPage> ScanAll(const Range& range, const ScanOptions& o = {});
 
   // Fixes a state that satisfies `level`, for any number of reads. kInvalid: history is off.
@@ -299,6 +301,8 @@ class Client : public AsyncLeaseCalls {
   void Forget();
 
  private:
+  friend class internal::ToolCalls;
+
   void BeginClose();
   void EndThread();
 };

@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tuple>
+#include <utility>
 #include <vector>
 
 #include "quorate/certificate.h"
@@ -20,7 +20,9 @@ namespace quorate {
 
 struct ReadOptions {
   quorate::Level level = kStrong;
-  quorate::Sla sla{};                    // not empty: instead of `level`
+  // If not empty, it replaces a level of kStrong. Any other level also applies: its token is added
+  // to each step, and the read fails with kInvalid unless each step then satisfies that level.
+  quorate::Sla sla{};
   std::chrono::milliseconds timeout{0};  // as in CallOptions, like the three below
   std::uint64_t node = 0;
   std::string request_id{};
@@ -109,8 +111,12 @@ struct MultiGetReply : ReadReply {
 
 // Scans.
 
-// Prefer the named forms: {"cache/"} has no end, so it includes every later key of the database.
 struct Range {
+  Range() = default;  // all keys
+  Range(std::string from, std::string to) : first(std::move(from)), last(std::move(to)) {}
+  // Compilers quote the next line. Clang would not if the constructor were explicit.
+  Range(std::string_view) = delete;  // use Range::Prefix(), Range::Key() or Range::From()
+
   std::string first{};  // inclusive
   std::string last{};   // exclusive; empty: to the end
 
@@ -191,27 +197,7 @@ struct ScanPage : ReadReply {
 // What Client::ForEach has gone through.
 struct ScanSummary {
   std::uint64_t count = 0;  // items given out; with count_only: keys
-  // 1: all of it was the state at one index. Otherwise the scan had to go on at a later one.
-  std::uint32_t states = 1;
-  // The earliest of those states. A watch from here misses no change. With several states, it may
-  // repeat changes that the items already showed.
-  Token position{};
-
-  // For `auto [count, states] = summary`.
-  template <std::size_t kIndex>
-  auto& get() {
-    return std::get<kIndex>(std::tie(count, states));
-  }
-  template <std::size_t kIndex>
-  const auto& get() const {
-    return std::get<kIndex>(std::tie(count, states));
-  }
+  Token position{};         // the state of all items, for AsOf() or WatchOptions::from
 };
 
 }  // namespace quorate
-
-template <>
-struct std::tuple_size<quorate::ScanSummary> : std::integral_constant<std::size_t, 2> {};
-template <std::size_t kIndex>
-struct std::tuple_element<kIndex, quorate::ScanSummary>
-    : std::tuple_element<kIndex, std::tuple<std::uint64_t, std::uint32_t>> {};

@@ -37,8 +37,8 @@ class SnapshotReader {
   // Pass this level to the client's asynchronous reads, or to another client.
   Level level() const { return AsOf(token_); }
 
-  // These block, and work like the Client's calls. They ignore the level and the SLA in `o`, except
-  // for Level::on_unmet.
+  // These block, and work like the Client's calls. They ignore the level in `o`, except for
+  // Level::on_unmet. kInvalid: `o` has an SLA with a step that reads another state.
   Result<GetReply> Get(std::string_view key, const ReadOptions& o = {}) const;
   Result<MultiGetReply> MultiGet(const std::vector<std::string>& keys,
                                  const ReadOptions& o = {}) const;

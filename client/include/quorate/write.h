@@ -26,8 +26,8 @@ struct WriteOptions {
   // and executed once. Without, it is never sent twice once it may have arrived, and ends as
   // kUnknown.
   quorate::Session session{};
-  // The key goes when the session ends, unless it is written again meanwhile. Put, CompareAndSet;
-  // needs a session. An increment or an append also detaches the key, even in the same session.
+  // Put, CompareAndSet: the key is deleted when the session ends, unless a later put detaches it.
+  // Needs a session.
   bool attach = false;
   bool return_previous = false;  // Put, Delete: the value before, in WriteReply::previous
   std::uint64_t node = 0;        // only this node is asked; it must lead
@@ -70,11 +70,14 @@ struct WriteOptions {
   WriteOptions& IdempotencyKey(std::string_view value) { return idempotency_key = value, *this; }
 };
 
+// Whether a key existed before a write.
+enum class Found : std::uint8_t { kNo, kYes, kUnknown };
+
 struct WriteReply {
   std::uint64_t revision = 0;  // the index of this write
-  // Delete, Increment, Append, CompareAndSet, Touch, and with return_previous or a ttl: the key
-  // existed before. Any other Put knows that only if the key has history, and otherwise says true.
-  bool found = false;
+  // Always known for Delete, Increment, Append, CompareAndSet and Touch, and for a Put with
+  // return_previous, a ttl or a lease. Any other Put does not read its key, and may not know.
+  Found found = Found::kUnknown;
   std::optional<std::string> previous{};  // return_previous, if there was a value
   std::uint64_t previous_revision = 0;
   std::int64_t number = 0;  // Increment: the sum
@@ -102,7 +105,7 @@ using Expectation = std::variant<Absent, AtRevision, WithValue>;
 //       .Then(Change::Increment("alice", -3)).Then(Change::Increment("bob", 3))
 //       .Otherwise(Change::Get("alice"));
 //
-// At most 128 comparisons and operations, and 1 MiB, together.
+// The rules and limits are those of a RangeTransaction (range_transaction.h).
 enum class Relation : std::uint8_t {
   kEqual,
   kNotEqual,
@@ -204,7 +207,9 @@ struct TransactionReply {
 struct DeleteRangeReply {
   std::uint64_t deleted = 0;
   std::string resume{};  // the first key that is left; empty: the range is done
-  WriteReply write{};
+  WriteReply write{};    // of the last step
+  // More than one: the keys were deleted at several indexes, so readers may have seen a part.
+  std::uint64_t steps = 1;
 };
 
 }  // namespace quorate

@@ -84,7 +84,7 @@ CallForms::Call<WriteReply> CallForms::Apply(Change change, WriteOptions options
   transaction.Then(std::move(change));
   auto reply = co_await Execute(transaction, options);
   if (!reply) co_return tl::make_unexpected(reply.error());
-  reply->write.found = reply->results.front().found;
+  reply->write.found = reply->results.front().found ? Found::kYes : Found::kNo;
   reply->write.number = std::strtoll(reply->results.front().value.c_str(), nullptr, 10);
   co_return reply->write;
 }
@@ -105,7 +105,7 @@ CallForms::Call<WriteReply> CallForms::ApplyAlone(Change change, WriteOptions op
   const Range range = Range::Key(change.key);
   auto reply = co_await client_.AsyncDeleteRange(range, 1, options, use_awaitable);
   if (!reply) co_return tl::make_unexpected(reply.error());
-  reply->write.found = reply->deleted > 0;
+  reply->write.found = reply->deleted > 0 ? Found::kYes : Found::kNo;
   co_return reply->write;
 }
 

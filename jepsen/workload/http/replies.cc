@@ -80,7 +80,10 @@ Certificate CertificateOf(const Reply& reply) {
 WriteReply WriteIn(const Json& body, const Reply& reply) {
   WriteReply write;
   write.revision = body.at("index").get<std::uint64_t>();
-  write.found = body.contains("deleted") ? Unsigned(body, "deleted") > 0 : reply.status == kOk;
+  if (body.contains("found") || body.contains("deleted")) {
+    const bool found = body.value("found", false) || Unsigned(body, "deleted") > 0;
+    write.found = found ? Found::kYes : Found::kNo;
+  }
   write.number = body.value("number", std::int64_t{0});
   if (const Json previous = body.value("previous", Json()); !previous.is_null()) {
     write.previous = previous.get<std::string>();

@@ -55,7 +55,7 @@ class Renewer {
  private:
   bool Touch(const std::string& key) {
     const auto touched = toucher_.Touch(key, kRenewedTtl);
-    return touched && touched->found;
+    return touched && touched->found == Found::kYes;
   }
 
   Context& context_;

@@ -1,6 +1,8 @@
 // Gets, scans and snapshots at every level.
 #include <cstring>
+#include <optional>
 #include <string>
+#include <type_traits>
 #include <utility>
 #include <vector>
 
@@ -31,6 +33,14 @@ AnyOptions AnyReadOptions(const Actor& actor) {
   return options;
 }
 
+// Of the level, only the token remains, which applies to every step.
+void UseSla(const Actor& actor, ReadOptions& options) {
+  options.level = options.level.token ? AtLeast(*options.level.token) : kStrong;
+  options.sla = {{kStrong, actor.Millis({1, 30})},
+                 {StaleBy(milliseconds(50)), actor.Millis({1, 30})},
+                 {kEventual}};
+}
+
 // Adds what the read's options promise about its state.
 template <typename AnyOptions>
 void AddPromises(const AnyOptions& options, Json& entry) {
@@ -54,7 +64,11 @@ void AddReply(const ReadReply& reply, const std::vector<Item>& items, Json& entr
 template <typename Source>
 bool GetKeys(const Actor& actor, Source& source, ReadOptions& options, Json& entry) {
   const auto add = [&](const ReadReply& reply, const std::vector<Item>& items) {
-    if (!options.sla.empty()) options.level = options.sla.at(reply.rung).level;
+    if (!options.sla.empty()) {
+      const std::optional<Token> token = options.level.token;
+      options.level = options.sla.at(reply.rung).level;
+      options.level.token = token;
+    }
     AddReply(reply, items, entry);
     return true;
   };
@@ -116,15 +130,18 @@ bool ScanEach(const Actor& actor, Source& source, const Range& range, const Scan
   entry.update({{"call", "ForEach"},
                 {"index", summary->position.index},
                 {"items", Describe(items)},
-                {"count", summary->count},
-                {"states", summary->states}});
+                {"count", summary->count}});
   return true;
+}
+
+Range RangeToScan(const Actor& actor, const ScanOptions& options) {
+  if (options.separator.empty()) return actor.OneOf({VolatileTailRange(), actor.AnyRange()});
+  return options.prefix_bytes ? actor.AnyRange() : Range::Prefix(kData);
 }
 
 template <typename Source>
 bool ScanInAnyWay(const Actor& actor, Source& source, const ScanOptions& options, Json& entry) {
-  const bool infers_prefix = !options.separator.empty() && !options.prefix_bytes;
-  const Range range = infers_prefix ? Range::Prefix(kData) : actor.AnyRange();
+  const Range range = RangeToScan(actor, options);
   entry.update({{"range", Describe(range)},
                 {"limit", options.limit},
                 {"keys_only", options.keys_only},
@@ -166,13 +183,10 @@ void ReadKeys(const Actor& actor) {
     actor.client.Include(latest);
     entry["included"] = latest.index;
   }
-  if (actor.chance.Of(0.35)) {
-    options.sla = {{kStrong, actor.Millis({1, 30})},
-                   {StaleBy(milliseconds(50)), actor.Millis({1, 30})},
-                   {kEventual}};
-  }
-  RecordRead(actor, options, entry,
-             [&](auto& source) { return GetKeys(actor, source, options, entry); });
+  RecordRead(actor, options, entry, [&]<typename Source>(Source& source) {
+    if (std::is_same_v<Source, Client> && actor.chance.Of(0.35)) UseSla(actor, options);
+    return GetKeys(actor, source, options, entry);
+  });
 }
 
 void ScanRange(const Actor& actor) {

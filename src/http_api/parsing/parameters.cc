@@ -5,6 +5,7 @@
 #include <set>
 
 #include "client/common/hex.h"
+#include "client/types/level.h"
 #include "src/format/arguments.h"
 #include "src/http_api/message/message.h"
 
@@ -160,7 +161,12 @@ Parsed<Parameters> ParseParameters(std::string_view query,
       return tl::make_unexpected(std::move(error));
     }
   }
-  return out;
+  if (out.sla.empty()) return out;
+  // The library cannot tell read=strong from its default level, which an SLA replaces.
+  const Level level = seen.contains("read") ? out.level() : kEventual.Else(out.level().on_unmet);
+  const Result<Sla> combined = internal::CombineSla(out.sla, level);
+  if (combined) return out;
+  return tl::make_unexpected("sla conflicts with read or on-unmet: " + combined.error().detail);
 }
 
 }  // namespace quorate::http_api

@@ -101,7 +101,7 @@ class MeteredKeys final : public KeySpace {
   void DeleteRow(std::string_view name) override {
     if (StartWriting()) keys_.DeleteRow(name);
   }
-  bool PutCreatedKey() const override { return keys_.PutCreatedKey(); }
+  std::optional<bool> PutReplacedKey() const override { return keys_.PutReplacedKey(); }
   bool StepIsFull() const override { return keys_.StepIsFull(); }
   Work work() const override { return keys_.work(); }
 

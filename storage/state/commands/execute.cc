@@ -115,11 +115,16 @@ Status ExecuteWrite(const wire::Command& command, const MutationContext& context
   if (IsBlind(command, context)) {
     QUORATE_RETURN_IF_ERROR(context.DetachFromLease(command.put().key()));
     context.keys.Put(command.put().key(), {.mod_index = applied.index}, command.put().value());
-    applied.found = !context.features.Has(feature::kRangeUpdates) || !context.keys.PutCreatedKey();
+    applied.existed = context.keys.PutReplacedKey();
+    applied.found = !context.features.Has(feature::kRangeUpdates) || applied.existed.value_or(true);
     return {};
   }
-  return ExecuteWithResult(
-      applied, [&](wire::WriteResult& result) { return Execute(command, context, result); });
+  QUORATE_RETURN_IF_ERROR(ExecuteWithResult(
+      applied, [&](wire::WriteResult& result) { return Execute(command, context, result); }));
+  if (command.has_put() && applied.outcome == Outcome::kDone) {
+    applied.existed = context.keys.PutReplacedKey();
+  }
+  return {};
 }
 
 // A compaction affects the readers of every key under the prefix.
@@ -450,7 +455,8 @@ Status ExecuteCommand(const wire::Command& command, KeySpace& unmetered, const B
   MeteredKeys meter(unmetered, allowance);
   KeySpace& keys = allowance != 0 ? meter : unmetered;
   const std::shared_ptr<const AccessPolicy> access = beside.access.Get();
-  VisitBudget visits(beside.limits, allowance != 0 ? meter.Narrow(beside.limits) : beside.limits);
+  VisitBudget visits = allowance != 0 ? VisitBudget(beside.limits, meter.Narrow(beside.limits))
+                                      : VisitBudget(beside.limits);
   VisitPricer pricer(beside.features, meter, visits);
   LeaseAccess leases(keys, {access.get(), command.user(), beside.features}, visits);
   std::uint64_t copied_bytes = 0;

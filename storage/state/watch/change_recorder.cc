@@ -86,7 +86,7 @@ void ChangeRecorder::AddToLog(KeyChange change, const SharedRecord* previous, Sh
 
 void ChangeRecorder::Put(std::string_view key, const RecordHead& head, std::string_view value) {
   history_.set_new_cluster(false);
-  created_key_ = false;
+  replaced_key_.reset();
   // A record with an older mod_index only got a new TTL, which is no change.
   if (head.mod_index != index_) {
     Store(key, head, value);
@@ -110,7 +110,7 @@ void ChangeRecorder::ReplaceRecord(std::string_view key, const RecordHead& head,
 void ChangeRecorder::PutCovered(std::string_view key, const RecordHead& head,
                                 std::string_view value, const SharedRecord* replaced) {
   const RecordHead* const previous = replaced != nullptr ? &replaced->head : nullptr;
-  created_key_ = previous == nullptr;
+  replaced_key_ = previous != nullptr;
   const RecordHead counted = NextVersion(head, previous);
   SharedValues shared{.previous = AddToHistory(key, replaced)};
   shared.value = Store(key, counted, value);

@@ -58,7 +58,7 @@ class ChangeRecorder final : public KeySpace {
                      const SharedRecord& current) override;
   void Delete(std::string_view key) override;
   void DeleteRecord(std::string_view key, const SharedRecord& current) override;
-  bool PutCreatedKey() const override { return created_key_; }
+  std::optional<bool> PutReplacedKey() const override { return replaced_key_; }
   bool StepIsFull() const override;
   Work work() const override { return keys_.work(); }
   void PutRow(std::string_view name, std::string_view value) override { keys_.PutRow(name, value); }
@@ -83,7 +83,7 @@ class ChangeRecorder final : public KeySpace {
   History& history_;
   DeferredValues* const deferred_;
   raft::Index index_ = 0;
-  bool created_key_ = false;
+  std::optional<bool> replaced_key_;
   Status status_;
   // The records that the current entry has read. Each saves a counted read, so the choice of
   // records must not depend on which values are separate.

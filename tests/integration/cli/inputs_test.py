@@ -76,6 +76,9 @@ class Options(InputsTest):
         for command in (
             "cas k v --expect-absent=false",
             "get k --read as-of:1 --sla eventual",
+            "get k --read strong --sla eventual",
+            "get k --on-unmet refuse --sla eventual",
+            "--config - get k <<< $'[get]\\nread = bounded:1s\\nsla = eventual'",
             "session revoke --all --owner shop",
             "session revoke --all 17",
             "user set u --new-secret --no-secret",

@@ -57,7 +57,7 @@ class Keys(ClusterTest):
             ("--read strong", {}, True),
             ("--on-unmet wait", {}, True),
             ("", {"QUORATE_READ": "strong"}, True),
-            ("--read strong --sla eventual", {}, False),
+            ("--sla eventual", {"QUORATE_READ": "bounded:1ms", "QUORATE_ON_UNMET": "refuse"}, False),
         ):
             reply = self.json("--config", file, "get", "price", *flags.split(), env={**os.environ, **variables})
             self.assertEqual(reply["basis"] == "read_index", strong, (flags, variables, reply))

@@ -49,7 +49,7 @@ TEST(ClientCall, PutsGetsAndDeletes) {
   EXPECT_EQ(got->certificate.age, std::chrono::microseconds(0));
   const auto deleted = client.Delete("colour");
   ASSERT_TRUE(deleted);
-  EXPECT_TRUE(deleted->found);
+  EXPECT_EQ(deleted->found, Found::kYes);
   const auto gone = client.Get("colour", {.level = kEventual});
   ASSERT_TRUE(gone);
   EXPECT_FALSE(gone->found);

@@ -1,6 +1,9 @@
 // Consistency SLAs: which rung is met, and when one is passed over.
 #include <gtest/gtest.h>
 
+#include <atomic>
+#include <vector>
+
 #include "quorate/client.h"
 #include "tests/support/client_test_util.h"
 
@@ -94,6 +97,57 @@ TEST(ClientSla, WhatNoRungCouldHelpEndsTheCall) {
     ASSERT_FALSE(got);
     EXPECT_EQ(static_cast<int>(got.error().code), code);
     EXPECT_EQ(node.requests(), 1);
+  }
+}
+
+TEST(ClientSla, TheTokenAppliesToEveryStep) {
+  std::atomic<int> with_token = 0;
+  const testing::Script answer = ByLevel(testing::Refuse(wire::NO_QUORUM), Answer(Success(1, 9)));
+  FakeNode node({}, [&](FakeSession& session, const FakeRequest& request) {
+    if (request.get().freshness().token().index() == 7) ++with_token;
+    answer(session, request);
+  });
+  Client client(At({node.address()}));
+  const auto got = client.Get("k", {.level = AtLeast({.index = 7}),
+                                    .sla = *ParseSla("strong@9s > eventual"),
+                                    .timeout = 20s,
+                                    .session_guarantees = false});
+  ASSERT_TRUE(got) << got.error().detail;
+  EXPECT_EQ(got->rung, 1u);
+  EXPECT_EQ(with_token, 2);
+}
+
+TEST(ClientSla, ALevelThatAStepDoesNotGuaranteeIsRejected) {
+  FakeNode node({}, Answer(Success(1, 5)));
+  Client client(At({node.address()}));
+  const Level token = AtLeast({.index = 3});
+  const Sla weak = *ParseSla("strong@1s > eventual");
+  const std::vector<ReadOptions> conflicts = {
+      {.level = AsOf(3), .sla = weak},
+      {.level = StaleBy(1s), .sla = weak},
+      {.level = kStrongLocal, .sla = weak},
+      {.level = kStrong & token, .sla = weak},
+      {.level = kStrong.Else(OnUnmet::kRefuse), .sla = weak},
+      {.level = token.Else(OnUnmet::kServeAnyway), .sla = weak},
+      {.level = token, .sla = {{.level = kStrong.Else(OnUnmet::kServeAnyway)}}},
+      {.level = token, .sla = {{.level = AsOf(2)}}}};
+  for (const ReadOptions& options : conflicts) {
+    SCOPED_TRACE(ToString(options.level) + " with " + ToString(options.sla));
+    EXPECT_EQ(client.Get("k", options).error().code, ErrorCode::kInvalid);
+    EXPECT_EQ(client.MultiGet({"k"}, options).error().code, ErrorCode::kInvalid);
+    EXPECT_EQ(client.Leader("k", options).error().code, ErrorCode::kInvalid);
+    EXPECT_EQ(client.ReadLease(1, options).error().code, ErrorCode::kInvalid);
+    EXPECT_EQ(client.ReadHistory(options).error().code, ErrorCode::kInvalid);
+  }
+  EXPECT_EQ(node.requests(), 0);
+}
+
+TEST(ClientSla, ALevelThatEveryStepGuaranteesIsAccepted) {
+  FakeNode node({}, Answer(Success(1, 5)));
+  Client client(At({node.address()}));
+  const Sla sla = *ParseSla("strong@9s > bounded:200ms");
+  for (const Level& level : {kEventual, AtLeast({}), StaleBy(1s) & AtLeast({.index = 3})}) {
+    EXPECT_TRUE(client.Get("k", {.level = level, .sla = sla})) << ToString(level);
   }
 }
 

@@ -122,11 +122,16 @@ TEST_F(Updates, AFailedIncrementDiscardsTheTransaction) {
   }
 }
 
+TEST_F(Updates, ASnapshotDoesNotDiscardAnSla) {
+  const SnapshotReader snapshot = client.Snapshot(kStrong).value();
+  EXPECT_EQ(snapshot.Get("key", {.sla = {{kEventual}}}).error().code, ErrorCode::kInvalid);
+}
+
 TEST_F(Updates, ATestMayStillEnableHistoryForItsPrefix) {
   EXPECT_TRUE(client.EnableHistory({.prefix = "bank/", .retention = minutes(1)}));
   EXPECT_GT(client.ReadHistory().value().status.retention, minutes(1));
-  EXPECT_FALSE(client.Put("elsewhere", "1").value().found);
-  EXPECT_TRUE(client.Put("elsewhere", "2").value().found);
+  EXPECT_EQ(client.Put("elsewhere", "1").value().found, Found::kNo);
+  EXPECT_EQ(client.Put("elsewhere", "2").value().found, Found::kYes);
   EXPECT_EQ(Get("elsewhere").version, 2U);
 }
 

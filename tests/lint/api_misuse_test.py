@@ -1,0 +1,77 @@
+#!/usr/bin/env python3
+"""Checks that the compiler rejects uses of the C++ API that would do something else than they say."""
+
+import os
+import re
+import shutil
+import subprocess
+import unittest
+from pathlib import Path
+
+INCLUDE = Path(__file__).resolve().parents[2] / "client/include"
+COMPILER = Path(shutil.which(os.environ.get("CXX", "c++")) or "c++")
+# A Clang in the same directory finds the same libraries.
+COMPILERS = sorted({COMPILER, *COMPILER.parent.glob("clang++")})
+PARAMETERS = "Client& client, Txn& txn, SnapshotReader& snapshot, std::string text, std::string_view view"
+ERROR = re.compile(r"^<stdin>:(\d+):\d+: error", re.MULTILINE)
+
+ONE_STRING = (
+    'client.DeleteAll({"cache/"})',
+    "client.DeleteAll({text})",
+    "client.DeleteAll({view})",
+    'client.DeleteAll({{"cache/", 6}})',
+    'client.DeleteAll(Range{"a"})',
+    'client.DeleteAll(Range("a"))',
+    'client.DeleteRange({"a"}, 1)',
+    'client.AsyncDeleteRange({"a"}, 1, [](auto) {})',
+    'client.ScanAll({"a"})',
+    'client.Watch({"a"}, nullptr)',
+    'auto mirror = client.Mirror({"a"})',
+    'txn.DeleteRange({"a"})',
+    'snapshot.Scan({"a"})',
+    'RangeDelete one{Range{"a"}}',
+    'Range range = {"a"}',
+)
+OTHER_MISUSE = (
+    'client.DeleteAll({.first = "a"})',
+    'client.DeleteAll({"cache/", 6})',
+    'if (client.Put("a", "b")->found) return',
+    'if (!client.Put("a", "b")->found) return',
+    'if (client.Put("a", "b")->found == true) return',
+)
+CORRECT = (
+    'client.DeleteAll({"a", "b"})',
+    "client.DeleteAll({text, text})",
+    "client.DeleteAll(Range::From(view))",
+    "client.ScanAll({})",
+    "Range range; range.first = range.last; auto [first, last] = range",
+    'RangeDelete one{{"key"}}, other{{text}}, third{{view}}',
+)
+
+
+def diagnose(compiler: Path, statements: tuple[str, ...]) -> dict[str, str]:
+    """Returns the compiler's errors and their notes for each statement that it rejects."""
+    source = "#include <quorate/client.h>\nusing namespace quorate;\n#line 1\n"
+    source += "".join(f"void F{at}({PARAMETERS}) {{ {text}; }}\n" for at, text in enumerate(statements))
+    limit = ["-ferror-limit=0"] if "clang" in compiler.resolve().name else []
+    command = [str(compiler), "-std=c++20", "-fsyntax-only", "-w", *limit, f"-I{INCLUDE}", "-x", "c++", "-"]
+    output = subprocess.run(command, input=source, capture_output=True, text=True, check=False).stderr
+    _, *parts = ERROR.split(output)
+    errors: dict[str, str] = {}
+    for line, message in zip(parts[::2], parts[1::2]):
+        statement = statements[int(line) - 1]
+        errors[statement] = errors.get(statement, "") + message
+    return errors
+
+
+class Misuse(unittest.TestCase):
+    def test_exactly_the_misuses_are_rejected(self) -> None:
+        for compiler in COMPILERS:
+            with self.subTest(compiler=compiler.name):
+                errors = diagnose(compiler, ONE_STRING + OTHER_MISUSE + CORRECT)
+                self.assertEqual(set(errors), {*ONE_STRING, *OTHER_MISUSE}, errors)
+                self.assertEqual([text for text in ONE_STRING if "Range::Prefix" not in errors[text]], [])
+
+
+if __name__ == "__main__":
+    unittest.main()
