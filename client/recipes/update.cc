@@ -85,7 +85,8 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
       return SubmitStep(Calls::MakeExecute(remove, options), &UpdateOperation::OnDeleted);
     }
     options.Attach(options_.attach);
-    if (keeps_ttl_ && lease_ != 0) return WriteKeepingExpiry(options);
+    if (keeps_ttl_ && lease_ != 0) return Replace(RangePut().KeepExpiry(), options);
+    if (ClearsOnlyTtl()) return Replace(RangePut().KeepLease(), options);
     if (keeps_ttl_) {
       return SubmitStep(MakeReplaceKeepingTtl(key_, revision_, next_.value, options),
                         &UpdateOperation::OnWritten);
@@ -95,14 +96,19 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
                &UpdateOperation::OnWritten);
   }
 
-  // A compare-and-set cannot keep both a TTL and a lease.
-  void WriteKeepingExpiry(const WriteOptions& options) {
+  bool ClearsOnlyTtl() const {
+    return revision_ != 0 && options_.ttl == milliseconds(0) && !options_.lease && !options_.attach;
+  }
+
+  // A compare-and-set cannot keep both a TTL and a lease, or keep a session without the TTL.
+  void Replace(RangePut put, const WriteOptions& options) {
     if (const auto valid = ValidateKeyAndValue(key_, next_.value); !valid) {
       return Fail(*valid.error());
     }
+    put.key = key_;
+    put.value = next_.value;
     RangeTransaction replace;
-    replace.When(RangeCompare::Revision(key_, Relation::kEqual, revision_))
-        .Then(RangePut{.key = key_, .value = next_.value, .keep_expiry = true});
+    replace.When(RangeCompare::Revision(key_, Relation::kEqual, revision_)).Then(std::move(put));
     SubmitStep(Calls::MakeRangeTransaction(replace, options), &UpdateOperation::OnReplaced);
   }
 

@@ -51,8 +51,8 @@ struct TxnScanOptions {
 struct TxnPutOptions {
   std::chrono::milliseconds ttl{0};  // these two are as in WriteOptions
   std::uint64_t lease = 0;
-  // The key keeps the remaining TTL and the lease that it has at the commit. The transaction's own
-  // later reads do not show them.
+  // The key keeps the remaining TTL, the lease and the session that it has at the commit. The
+  // transaction's own later reads do not show them.
   bool keep_expiry = false;
 
   TxnPutOptions& Ttl(std::chrono::milliseconds value) { return ttl = value, *this; }
@@ -80,7 +80,7 @@ class Txn {
   // An invalid argument fails the transaction.
   void Put(std::string_view key, std::string_view value, const TxnPutOptions& o = {});
   // As Client::Increment(). It causes no conflict, unless the transaction also reads the key.
-  // The key keeps its TTL and its lease, but is detached from its session.
+  // The key keeps its TTL, its lease and its session.
   void Increment(std::string_view key, std::int64_t by);
   void Delete(std::string_view key);
   void DeleteRange(const Range& range);

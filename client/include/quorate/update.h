@@ -55,8 +55,8 @@ struct UpdateOptions {
   std::optional<std::chrono::milliseconds> ttl{};
   quorate::Cancellation cancellation{};
   std::string traceparent{};  // as in CallOptions
-  // The key's new lease, or 0 for none. If this is absent, the key keeps its lease, unless `attach`
-  // or a TTL replaces it.
+  // The key's new lease, or 0 for none. If this is absent, the key keeps its lease or its session,
+  // unless `attach` or a TTL replaces it.
   std::optional<std::uint64_t> lease{};
 
   UpdateOptions& Timeout(std::chrono::milliseconds value) { return timeout = value, *this; }

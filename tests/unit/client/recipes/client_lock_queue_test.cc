@@ -327,6 +327,27 @@ TEST_F(RealNode, AnUpdateKeepsTheTtlUnlessItIsGivenOne) {
   EXPECT_FALSE(client_.Get(key_).value().ttl);
 }
 
+TEST_F(RealNode, AnUpdateKeepsTheSessionUnlessATtlReplacesIt) {
+  const auto ends_with_session = [&](const UpdateOptions& options) {
+    const Session session = client_.OpenSession().value();
+    client_.Put(key_, "1", {.session = session, .attach = true, .ttl = 1h}).value();
+    client_.Update(key_, Incremented, options).value();
+    client_.CloseSession(session).value();
+    return !client_.Get(key_).value().found;
+  };
+  EXPECT_TRUE(ends_with_session({}));
+  EXPECT_TRUE(ends_with_session({.ttl = 0ms}));
+  EXPECT_FALSE(ends_with_session({.ttl = 1h}));
+}
+
+TEST_F(RealNode, AnAppendDoesNotBlockALockForEver) {
+  {
+    const Lock lock = client_.AcquireLock(key_).value();
+    client_.Append(key_, "more").value();
+  }
+  EXPECT_TRUE(client_.AcquireLock(key_, {.wait = kPatience}));
+}
+
 TEST_F(RealNode, AnUpdateEndsAfterConflictsOrAnException) {
   const auto conflicts = [&](const std::optional<std::string>& /*old*/) {
     EXPECT_TRUE(client_.Put(key_, "other"));
