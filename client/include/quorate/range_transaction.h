@@ -68,8 +68,8 @@ struct RangeCompare {
   static RangeCompare Revision(KeyOrRange keys, Relation relation, std::uint64_t revision) {
     return {std::move(keys), Target::kRevision, relation, revision};
   }
-  // These two need history, which `quorated --dev` enables by default. Without it, every key has
-  // version 1 and counts as created by its last write. Revision() detects changes of any key.
+  // These two fail with kInvalid at a key without history, unless they only test whether it exists.
+  // So does a read that sorts or filters by them. Revision() detects changes of any key.
   static RangeCompare CreateRevision(KeyOrRange keys, Relation relation, std::uint64_t revision) {
     return {std::move(keys), Target::kCreateRevision, relation, revision};
   }
@@ -105,10 +105,10 @@ struct RangePut {
   bool return_previous = false;
   std::uint64_t lease = 0;  // these two are as in WriteOptions
   std::chrono::milliseconds ttl{0};
-  // Keep the key's current value, or its current lease. kKeyNotFound: the key is absent.
+  // Keep the key's current value, or its current lease or session. kKeyNotFound: the key is absent.
   bool keep_value = false;
   bool keep_lease = false;
-  bool keep_expiry = false;  // keep the key's remaining TTL and its lease, if it exists
+  bool keep_expiry = false;  // keep the key's remaining TTL, lease and session, if it exists
   // A Change sets these three. An increment, an append or a touch takes only `return_previous`.
   Change::Kind kind = Change::Kind::kPut;
   std::int64_t by = 0;
@@ -170,8 +170,7 @@ class NestedTransaction {
 };
 
 // All comparisons, including nested ones, see the state before the transaction. Reads see the
-// writes before them. A branch may not put a key twice, or both put and delete it. Increments,
-// appends and touches are exempt from that rule.
+// writes before them. If a branch writes a key several times, watchers see one change.
 struct RangeTransaction {
   std::vector<RangeCompare> when{};
   std::vector<RangeOperation> then{};
