@@ -11,6 +11,7 @@
     job_queue/       the workload that uses the C++ library's recipes together
     library/         the workload that checks what the C++ library tells its callers
     application.py   the process of those two workloads
+    feature_rise.py  the index at which the feature version rises, for the checkers of all_features/ and library/
     everyday/        the workload of ordinary loads on narrow and distant links, without faults
     simulation/      --simulate and search; fault_list.py: the schedule of a shrunk test
     timed_search/    search --for; shape.py: the options of a cluster that it varies

@@ -22,11 +22,11 @@ class Application:
         """`final_seconds` is the time that the program may take after the faults."""
         self.plan, self.cluster, self.recording, self._final_seconds = plan, cluster, recording, final_seconds
         self._program = f"quorate-{plan.workload}"
-        self._journal = recording.path.with_name(f"{plan.workload}.jsonl")
+        self.journal_path = recording.path.with_name(f"{plan.workload}.jsonl")
         self._log = cluster.directory / f"{plan.workload}.log"
 
     def __enter__(self) -> "Application":
-        with open(self._journal, "wb") as journal, open(self._log, "wb") as log:
+        with open(self.journal_path, "wb") as journal, open(self._log, "wb") as log:
             self._process = spawn(
                 [*DIE_WITH_PARENT, BIN / self._program],
                 stdin=subprocess.PIPE,
@@ -55,7 +55,7 @@ class Application:
             self._process.communicate(timeout=self._final_seconds)
         self._process.kill()
         failed = outcome.clients_rows(self._program, self._process.wait(), self._log.read_text(errors="replace"))
-        return failed or self.check(read_lines(self._journal))
+        return failed or self.check(read_lines(self.journal_path))
 
     def settings(self) -> Json:
         raise NotImplementedError

@@ -9,6 +9,19 @@ MAX_LISTED = 3
 
 
 @dataclass(frozen=True)
+class OneOf:
+    """An expected value that equals each of its choices."""
+
+    choices: tuple[Any, ...]
+
+    def __eq__(self, actual: object) -> bool:
+        return actual in self.choices
+
+    def __repr__(self) -> str:
+        return " or ".join(dict.fromkeys(map(_show, self.choices)))
+
+
+@dataclass(frozen=True)
 class Comparison:
     """Dictionaries and named tuples name their own fields. `layouts` names the positions of plain lists: its key "x" stands
     for the list in the field x, and "x[]" for each element of that list."""

@@ -2,7 +2,8 @@
 """Upgrade from the previous release under all-features traffic with partitions.
 
 Each test upgrades with a hold, rolls back, upgrades again, releases the hold and ends with `quorate verify`. It takes about a
-minute. The previous release is built once from the git history, with the system's libraries, and kept in build/releases.
+minute. Transactions on /v1/txn write keys twice, and their idempotency keys are retried on the other release.
+The previous release is built once from the git history, with the system's libraries, and kept in build/releases.
 The tests in tests/compat that need its programs run too. They include a program that was linked with its library.
 Finally, the same seeds of the workload everyday run on both releases. That comparison fails if only the previous release
 serves a load.
@@ -22,6 +23,7 @@ import sys
 import tempfile
 from datetime import datetime
 from pathlib import Path
+from typing import Any
 
 import upgrade_comparison
 
@@ -30,11 +32,21 @@ BIN = Path(os.environ.get("QUORATE_BIN", ROOT / "build/release/bin"))
 COMMIT = "4263bf22"  # of the previous release
 PREVIOUS = ROOT / "build/releases" / COMMIT
 PROGRAMS = ("quorated", "quorate", "quorate-convert", "compat_client_api")
-MIXED_RELEASE_TESTS = ("tests/compat/previous_release_test.py", "tests/compat/mixed_repair_test.py")
+MIXED_RELEASE_TESTS = (
+    "tests/compat/previous_release_test.py",
+    "tests/compat/mixed_repair_test.py",
+    "tests/compat/keyed_transactions_test.py",
+)
 HARNESS = [str(ROOT / "jepsen/run")] if "QUORATE_BIN" in os.environ else [str(ROOT / "run"), "jepsen"]
 # The time is only a limit, because the test ends with its last phase.
 TEST = "test -w all-features -n upgrade-trial,partitions --network proxy --hold 1.2s --rate 100 --time 300".split()
 REQUIRED_CHECKERS = {"answers", "states", "past", "leases", "lock-recipe", "election-recipe", "service", "verify"}
+ACROSS_THE_RISE = "across the rise of the feature version"
+REQUIRED_RETRIES = {
+    "from the previous to the current release",
+    "from the current to the previous release",
+    ACROSS_THE_RISE,
+}
 
 
 def build_previous_release() -> None:
@@ -56,6 +68,20 @@ def constant(name: str) -> int:
     return int(re.findall(rf"{name} = (\d+)", (ROOT / "raft/types.h").read_text(encoding="utf-8"))[0])
 
 
+def missing_retries(journal: list[dict[str, Any]]) -> set[str]:
+    """Returns the kinds of retry on /v1/txn that a test lacks."""
+    (rise,) = (entry for entry in journal if entry["f"] == "features")
+    first: dict[str, str] = {}
+    seen = set()
+    for entry in journal:
+        if "release" in entry and "index" in entry:
+            original = first.setdefault(entry["command"]["idempotency_key"], entry["release"])
+            seen.add(f"from the {original} to the {entry['release']} release")
+            if entry["index"] <= rise["old_through"] and entry["after"] >= rise["new_from"]:
+                seen.add(ACROSS_THE_RISE)
+    return REQUIRED_RETRIES - seen
+
+
 def run_test(seed: int) -> str:
     """Returns what is wrong, if anything."""
     out = ROOT / "store" / f"{datetime.now():%Y%m%dT%H%M%S}-upgrade-{seed}"
@@ -66,6 +92,9 @@ def run_test(seed: int) -> str:
     versions = [int(version) for version in re.findall(r"at feature version (\d+)", "\n".join(results["notes"]))]
     if versions != [constant("kMinFeatureVersion")] * 4 + [constant("kFeatureVersion")]:
         return f"FAILED: the phases had the feature versions {versions}"
+    journal = [json.loads(line) for line in (out / "features.jsonl").read_text(encoding="utf-8").splitlines()]
+    if missing := missing_retries(journal):
+        return f"FAILED: no idempotency key was retried {' or '.join(sorted(missing))}"
     idle = REQUIRED_CHECKERS - {row["name"] for row in results["checkers"] if row["checked"]}
     return f"FAILED: nothing was checked by {', '.join(sorted(idle))}" if idle else ""
 

@@ -5,7 +5,7 @@
     rebuilds.py  the check for databases that were discarded without a cause
     clients.py   what the authorized clients do; intruder.py: the client without permissions
     history_clients.py  the clients of history, range transactions and leases
-    http_reader.py  a client of the HTTP API
+    http_reader.py, http_writer.py  the clients of the HTTP API
     recipes.py   the lock and election workloads, which run alongside
     caller.py    connections, retries and the journal (features.jsonl)
     messages.py  journal entries to and from the wire format

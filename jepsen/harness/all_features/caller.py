@@ -108,19 +108,24 @@ class Caller:
     def write(self, command: Json, session: int = 0, seq: int = 0) -> Json:
         return self.write_all([command], session, seq)[0]
 
-    def write_all(self, commands: list[Json], session: int = 0, first_seq: int = 0) -> list[Json]:
-        """Pipelines the commands, and repeats each until the log has answered it. Returns their journal entries. Within a session
-        each is executed once, so no outcome stays unknown."""
-        common = {
+    def begin_write(self, command: Json, session: int = 0, seq: int = 0) -> Json:
+        """Returns the journal entry of a write that is about to be sent."""
+        return {
             "f": "write",
             "user": self.user,
             "session": session,
+            "seq": seq,
+            "command": command,
             "invoked": self.journal.now_us(),
             "after": self.journal.acknowledged,
             "uncertain": False,
         }
+
+    def write_all(self, commands: list[Json], session: int = 0, first_seq: int = 0) -> list[Json]:
+        """Pipelines the commands, and repeats each until the log has answered it. Returns their journal entries. Within a session
+        each is executed once, so no outcome stays unknown."""
         entries = [
-            {**common, "seq": session and first_seq + number, "command": one} for number, one in enumerate(commands)
+            self.begin_write(one, session, session and first_seq + number) for number, one in enumerate(commands)
         ]
         pending = entries
         while pending := self._attempt(pending, first_seq):
@@ -155,7 +160,7 @@ class Caller:
             Code.INVALID,
         )
         if (index and reply.code != Code.OVERLOADED) or unknown_command:
-            entry |= {"index": index, "answer": messages.write_answer(reply)}
+            entry |= {"index": index, "answer": messages.write_answer(entry["command"], reply)}
             entry.pop("last_error", None)
             self.journal.add(entry)
         else:

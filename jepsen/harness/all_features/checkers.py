@@ -15,6 +15,7 @@ from harness.all_features import history_checkers
 from harness.all_features.messages import Json, LOCKS
 from harness.all_features.model import Model
 from harness.differences import Comparison
+from harness.feature_rise import Rise
 
 LISTED = 3  # violations in a row's detail
 LONGEST = 500  # characters of each
@@ -25,7 +26,7 @@ REPLIES = Comparison(
         "results[]": ("found", "value", "mod_index"),
         "ranges": ("succeeded", "operations"),
         "operations[]": ("items", "count", "more", "ranges", "sum"),
-        "items[]": ("key", "value", "mod_index", *METADATA),
+        "items[]": ("key", "value", "mod_index", *METADATA, "attached"),
     },
     none_matches_all=True,
 )
@@ -46,7 +47,7 @@ def check(entries: list[Json]) -> list[Json]:
         [entry for entry in kinds[kind] if entry["index"] <= horizon] for kind in ("read", "watch", "versions", "lease")
     )
     past, durable = [read for read in reads if "as_of" in read], [page for page in pages if "previous" in page]
-    model, sessions = Model(), Sessions(kinds["write"])
+    model, sessions = Model(Rise.of_journal(entries)), Sessions(kinds["write"])
     history = itertools.chain(
         history_checkers.past_reads(past, model),
         history_checkers.versions(versions, model),
@@ -63,7 +64,7 @@ def check(entries: list[Json]) -> list[Json]:
     return [  # the first row fills the model
         _row(
             "answers",
-            itertools.chain(_answers(writes, model), _conditional_changes(writes)),
+            itertools.chain(_answers(writes, model), _conditional_changes(writes), _rejections(kinds["rejected"])),
             len(writes),
             "write results matched the model",
         ),
@@ -137,8 +138,14 @@ def _unique_name(write: Json) -> str | None:
     return f"seq {write['seq']} of session {write['session']}" if write["session"] else None
 
 
+def _without_found(answer: Json) -> Json:
+    """One attempt of a put may know `found` while another does not, so only the model judges it."""
+    return {**answer, "found": None, "results": [result[1:] for result in answer["results"]]}
+
+
 def _answers(writes: list[Json], model: Model) -> Iterator[str]:
     executed: dict[str, Json] = {}
+    expected: dict[str, Json] = {}
     for write in writes:
         command, answer, index = write["command"], write["answer"], write["index"]
         name = _unique_name(write)
@@ -149,14 +156,11 @@ def _answers(writes: list[Json], model: Model) -> Iterator[str]:
                 yield f"{name} got {answer['code']} at index {index}, although its result had been reported as received"
             continue
         original = executed.setdefault(name, write)
-        if original is not write:
-            if (original["index"], original["answer"]) != (index, answer):
-                yield f"{name} has two answers, at {original['index']} and {index}"
-            continue
-        if history_checkers.is_unpredictable(write, model):
-            continue
-        expected = model.apply(command, index, write["invoked"])
-        if difference := REPLIES.describe("answer", expected, answer):
+        if original is write and not history_checkers.is_unpredictable(write, model):
+            expected[name] = model.apply(command, index, write["invoked"], answer["code"])
+        if (original["index"], _without_found(original["answer"])) != (index, _without_found(answer)):
+            yield f"{name} has two answers, at {original['index']} and {index}"
+        elif difference := REPLIES.describe("answer", expected.get(name), answer):
             yield f"index {index}: {difference}, for {json.dumps(command)}"
     # A repetition is answered with the index of the original, which is older.
     yield from (
@@ -164,6 +168,11 @@ def _answers(writes: list[Json], model: Model) -> Iterator[str]:
         for write in executed.values()
         if write["index"] <= write["after"]
     )
+
+
+def _rejections(rejected: list[Json]) -> Iterator[str]:
+    for entry in rejected:
+        yield f"node {entry['node']} rejected a valid write with {entry['message']}, for {json.dumps(entry['command'])}"
 
 
 def _conditional_changes(writes: list[Json]) -> Iterator[str]:
@@ -228,11 +237,16 @@ def _states(reads: list[Json], model: Model) -> Iterator[str]:
 
 
 def _watches(pages: list[Json], model: Model) -> Iterator[str]:
+    optional = collections.Counter(model.optional_changes)
     for page in pages:
         where = f"the watch on node {page['node']} from index {page['after']} to {page['index']}"
         delivered = [(index, key, value) for index, key, value in page["changes"]]
         if [change[0] for change in delivered] != sorted(change[0] for change in delivered):
             yield f"{where} reported changes out of order"
+        for index, changes in itertools.groupby(delivered, key=lambda change: change[0]):
+            keys, order = [change[1] for change in changes], model.orders.get(index)
+            if order and keys != [key for key in order if key in keys]:
+                yield f"{where} reported the keys {keys} at index {index}, which were written in the order {order}"
         expected = collections.Counter(
             change
             for change in model.changes(page["after"], page["index"])
@@ -240,7 +254,7 @@ def _watches(pages: list[Json], model: Model) -> Iterator[str]:
         )
         yield from (f"{where} missed {json.dumps(change)}" for change in expected - collections.Counter(delivered))
         expired = set()
-        for index, key, value in (collections.Counter(delivered) - expected).elements():
+        for index, key, value in (collections.Counter(delivered) - expected - optional).elements():
             record = model.get(key, index)
             if value is None and record and record.may_be_gone(page["returned"]) and (key, record) not in expired:
                 expired.add((key, record))

@@ -15,6 +15,7 @@ TEXT_KEYS = [f"{DATA}{group}/{number:02}" for group in ("a", "long-" + "p" * 80)
 NUMBER_KEYS = [f"{DATA}n/{number}" for number in range(6)]
 DATA_KEYS = sorted(TEXT_KEYS + NUMBER_KEYS)
 LEFTOVERS = f"{QUEUE}leftovers"
+UNVERSIONED_KEYS = [f"{QUEUE}unversioned/{number}" for number in range(4)]
 EXPIRING_KEYS = [f"{EXPIRING}{number:02}" for number in range(20)]
 # Writes under these prefixes wait, so the wait is short and each covers few keys.
 GLOBAL_PREFIXES = (f"{DATA}a/1", f"{DATA}n/0", f"{EXPIRING}1")

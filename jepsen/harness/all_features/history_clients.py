@@ -1,18 +1,30 @@
 """The clients of history, range transactions and leases. Each `step()` is one short scenario."""
 
+import itertools
 import time
 from typing import Any, Iterator
 
 import wire
 from harness.all_features import messages
 from harness.all_features.caller import Caller, DEADLINE_MS
-from harness.all_features.clients import DATA_KEYS, EXPIRING_KEYS, LEVELS, NUMBER_KEYS, Writer
+from harness.all_features.clients import DATA_KEYS, EXPIRING_KEYS, LEVELS, NUMBER_KEYS, UNVERSIONED_KEYS, Writer
 from harness.all_features.messages import EXPIRING, HISTORY, HISTORY_END, Json, LONG_TTL_US, RETENTION_US
+from harness.feature_rise import Rise
 
 SHARED_LEASES = (1, 2**63, 2**64 - 1)
 SHORT_LEASE_US = 1_000_000
 RENEWAL_PAUSE = 0.4  # seconds
 LEASED_KEYS = [f"{EXPIRING}leased/{number}" for number in range(4)]
+PLAIN_READ: Json = {
+    "kind": "read",
+    "sort_by": "key",
+    **dict.fromkeys(("descending", "keys_only", "count_only"), False),
+    **dict.fromkeys(("limit", "min_mod_index", "max_create_index", "as_of"), 0),
+}
+
+
+def _unconditional(*operations: Json) -> Json:
+    return {"kind": "range_transaction", "if": [], "then": list(operations), "else": []}
 
 
 class Historian(Writer):
@@ -39,17 +51,20 @@ class Historian(Writer):
 class RangeWriter(Writer):
     """Range transactions, and leases that outlast the run, on the keys of the other writers."""
 
+    def __init__(self, caller: Caller, rise: Rise) -> None:
+        super().__init__(caller)
+        self._rise = rise
+
     def step(self) -> None:
         chance, lease = self.chance, self.chance.choice(SHARED_LEASES)
         kind = chance.choices(
             ("range_transaction", "attach", "grant_lease", "keep_lease", "revoke_lease"), (60, 18, 12, 5, 5)
         )[0]
-        if self.chance.random() < 0.1:
-            self._replace_keeping_ttl()
+        if chance.random() < 0.3:
+            chance.choice((self._replace_keeping_ttl, self._update_attached, self._ask_for_versions))()
         elif kind == "range_transaction":
-            spans = [DATA_KEYS[at : at + 3] for at in range(chance.randrange(3), len(DATA_KEYS), 3)]
             past = self.caller.past_index()
-            self.send({**self._range_transaction(iter(chance.sample(spans, len(spans))), past, 2), "past": past})
+            self.send({**self._range_transaction(self._spans(), past, 2), "past": past})
         elif kind == "attach":
             self.send({**self._operation(("put", "put", "cas")), "ttl_us": 0, "lease": lease})
         else:
@@ -64,8 +79,47 @@ class RangeWriter(Writer):
             {**self._operation(("cas",), key), "mod_index": revision, "keep_ttl": True},
         )
 
+    def _update_attached(self) -> None:
+        """Attaches a key to the session, updates it, and reads whether it is still attached."""
+        key = self.chance.choice(NUMBER_KEYS)
+        revision = self.send({"kind": "put", "key": key, "value": "1", "attach": True})[0]["index"]
+        forms: list[Json] = [{"kind": "increment", "by": 1}, {"kind": "append", "value": "0"}]
+        alone = {"key": key, **self.chance.choice(forms)}
+        keeping = self.chance.choice([*forms, {"kind": "put", "value": "2", "keep_expiry": True}])
+        updates: tuple[Json, ...] = (
+            alone,
+            {"kind": "transaction", "if": [], "then": [alone], "else": []},
+            {"kind": "cas", "key": key, "value": "2", "mod_index": revision, "keep_ttl": True},
+            _unconditional({**keeping, "first": key, "previous": False}),
+            _unconditional({"kind": "put", "first": key, "value": "2", "keep": "lease", "previous": False}),
+        )
+        self.send(self.chance.choice(updates), _unconditional({**PLAIN_READ, "first": key}))
+
+    def _ask_for_versions(self) -> None:
+        """Compares, sorts and filters keys outside the history by their version or creation index."""
+        chance, past = self.chance, self.caller.past_index()
+        comparison = {
+            **self._range(UNVERSIONED_KEYS),
+            "is": chance.choice(list(messages.RELATIONS)),
+            "target": chance.choice(("version", "create_index")),
+            "operand": chance.choice((0, 0, 1, 2, past)),
+        }
+        read = {**self._range_read(past, UNVERSIONED_KEYS), "as_of": 0}
+        self.send(
+            self._operation(("put", "put", "delete"), chance.choice(UNVERSIONED_KEYS)),
+            {**_unconditional(), "if": [comparison]},
+            _unconditional(read),
+        )
+
+    def _spans(self) -> Iterator[list[str]]:
+        """The keys for each put or delete. The previous feature version lets only updates write a key twice."""
+        spans = [DATA_KEYS[at : at + 3] for at in range(self.chance.randrange(3), len(DATA_KEYS), 3)]
+        self.chance.shuffle(spans)
+        if self._rise.is_new(self.caller.journal.acknowledged) and self.chance.random() < 0.5:
+            return itertools.repeat(spans[0])
+        return iter(spans)
+
     def _range_transaction(self, spans: Iterator[list[str]], past: int, depth: int) -> Json:
-        """Each put or delete takes its keys from a span of its own, because only updates may write a key twice."""
         then, otherwise = (
             [self._range_operation(spans, past, depth) for _ in range(self.chance.randint(least, 3))]
             for least in (1, 0)
@@ -120,7 +174,7 @@ class RangeWriter(Writer):
         if kind == "range_transaction":
             return self._range_transaction(spans, past, depth - 1)
         if kind == "read" or not (span := next(spans, None)):
-            return self._range_read(past)
+            return self._range_read(past, DATA_KEYS)
         if kind == "delete":
             return {"kind": kind, **self._range(span), "previous": chance.random() < 0.5}
         value = self._value()
@@ -140,11 +194,11 @@ class RangeWriter(Writer):
             **chance.choices(forms, (60, 10, 10, 10, 10))[0],
         }
 
-    def _range_read(self, past: int) -> Json:
+    def _range_read(self, past: int, keys: list[str]) -> Json:
         chance = self.chance
         return {
             "kind": "read",
-            **self._range(DATA_KEYS),
+            **self._range(keys),
             "limit": chance.choice((0, 0, 1, 3)),
             "sort_by": chance.choice(messages.SORT_FIELDS),
             "descending": chance.random() < 0.5,

@@ -19,7 +19,7 @@ LARGE = PREFIX + "blob/"  # values several times the size of the smallest memtab
 HISTORY, HISTORY_END = PREFIX + "history/", PREFIX + "history0"  # these keys have history for most of a run
 DATA = HISTORY + "data/"  # every kind of command; no key expires during a run
 EXPIRING = HISTORY + "expiring/"  # puts with short TTLs or leases, and without
-QUEUE = PREFIX + "items/"  # short-lived keys without history
+QUEUE = PREFIX + "items/"  # keys without history
 LOCKS = PREFIX + "lock/"
 END = "features0"
 LONG_TTL_US = 3_600_000_000_000  # outlasts any run
@@ -80,16 +80,16 @@ def _user_change(command: Json) -> Json:
 
 
 def _body(command: Json) -> Json:
-    key, value = command.get("key", ""), expand(command.get("value", ""))
+    key, value, attach = command.get("key", ""), expand(command.get("value", "")), command.get("attach", False)
     previous, ttl_us, lease = command.get("previous", False), command.get("ttl_us", 0), command.get("lease") or None
     bodies: dict[str, Callable[[], Json]] = {
-        "put": lambda: dict(key=key, value=value, return_previous=previous, ttl_us=ttl_us, lease=lease),
+        "put": lambda: dict(key=key, value=value, return_previous=previous, ttl_us=ttl_us, lease=lease, attach=attach),
         "delete": lambda: dict(key=key, return_previous=previous),
         "cas": lambda: dict(
             key=key,
             value=value,
             mod_index=command["mod_index"],
-            attach=command.get("attach", False),
+            attach=attach,
             lease=lease,
             keep_ttl=command.get("keep_ttl"),
         ),
@@ -252,14 +252,15 @@ def watch_request(start: str, end: str, after: wire.Token | None, deadline_ms: i
     return wire.WATCH, request_header("WatchRequest", deadline_ms, **fields), b""
 
 
-def write_answer(reply: wire.Reply) -> Json:
+def write_answer(command: Json, reply: wire.Reply) -> Json:
+    is_blind = command["kind"] == "put" and not any(command.get(option) for option in ("previous", "ttl_us", "lease"))
     result = SCHEMA.decode("WriteResult", reply.value)
     parts = [[part.found, abbreviate(part.value), part.mod_index] for part in result.results]
     code = reply.because if reply.because == wire.Code.LOCK_LOST else reply.code
     return {
         "code": code.name,
         "have": reply.have,
-        "found": reply.found,
+        "found": reply.existed if is_blind else reply.found,
         "value": abbreviate(result.value),
         "mod_index": result.value_mod_index,
         "succeeded": result.succeeded,
@@ -281,7 +282,7 @@ def _range_results(result: Message | None) -> list[Any]:
         result.succeeded,
         [
             [
-                [_item(item) for item in part.field("items")],
+                [[*_item(item), item.attached] for item in part.field("items")],
                 part.count,
                 part.more,
                 _range_results(part.transaction),

@@ -2,12 +2,15 @@
 
 import bisect
 import dataclasses
+from collections.abc import Callable
 from typing import Any
 
 from harness.all_features import range_model, updates
 from harness.all_features.messages import Json, UPDATES, expand
 from harness.all_features.range_model import RELATIONS
 from harness.all_features.state import HistorySetting, Lifetime, Record, Rejected, Staged, State
+from harness.differences import OneOf
+from harness.feature_rise import Rise
 
 GENERATED_LEASES = 2**62
 
@@ -15,16 +18,22 @@ GENERATED_LEASES = 2**62
 class Model(State):
     """A multi-version key-value store. Commands must be applied in log order."""
 
-    def __init__(self) -> None:
+    def __init__(self, rise: Rise) -> None:
         super().__init__()
+        self.rise = rise
         self._sent: list[tuple[int, int]] = [(0, 0)]  # an index, and a time before which its entry did not exist
 
-    def apply(self, command: Json, index: int, invoked: int) -> Json:
-        """Returns the expected answer, in which None stands for anything."""
+    def apply(self, command: Json, index: int, invoked: int, code: str) -> Json:
+        """Returns the expected answer, in which None stands for anything. `code` is that of the real answer. It decides
+        between the two feature versions only for a rejection at an index whose version is not known."""
         self._sent.append((index, max(invoked, self._sent[-1][1])))
-        staged = Staged(self, index, invoked)
+        is_new = self.rise.is_new(index)
+        staged = Staged(self, index, invoked, True if is_new is None and code == "INVALID" else is_new)
         try:
-            answer = COMMANDS.get(command["kind"], _single)(staged, command)
+            if command.get("via") == "http":
+                answer = _http_transaction(staged, command, self.rise.clients_know(index))
+            else:
+                answer = COMMANDS.get(command["kind"], _single)(staged, command)
         except Rejected as rejection:
             return {"code": str(rejection)}
         self.commit(index, staged.records)
@@ -36,12 +45,25 @@ class Model(State):
 
 
 def _single(staged: Staged, command: Json) -> Json:
-    return dict(zip(("found", "value", "mod_index"), _operation(staged, command)))
+    return dict(zip(("found", "value", "mod_index"), _operation(staged, command, (None,))))
 
 
-def _transaction(staged: Staged, command: Json) -> Json:
+def _transaction(staged: Staged, command: Json, unknown: tuple[bool | None, ...] = (False,)) -> Json:
+    """A blind put of a plain transaction may say false for a key that existed."""
     holds = all([_holds(staged, comparison) for comparison in command["if"]])  # each is evaluated, and may refuse
-    return {"succeeded": holds, "results": [_operation(staged, one) for one in command["then" if holds else "else"]]}
+    branch = command["then" if holds else "else"]
+    return {"succeeded": holds, "results": [_operation(staged, one, unknown) for one in branch]}
+
+
+def _http_transaction(staged: Staged, command: Json, is_range: bool | None) -> Json:
+    """The port sends a plain transaction until it knows that the cluster has the new feature version."""
+    answer = _transaction(staged, command, () if is_range else (False, None))
+    if is_range:
+        staged.drop_transient_keys()
+        staged.state.orders[staged.index] = list(staged.records)
+    elif is_range is None:
+        staged.state.optional_changes |= {(staged.index, key, None) for key in staged.drop_transient_keys()}
+    return answer
 
 
 def _delete_range(staged: Staged, command: Json) -> Json:
@@ -60,8 +82,8 @@ def _holds(staged: Staged, comparison: Json) -> bool:
     return related(expand(record.value), expand(comparison["value"])) if record else comparison["is"] == "!="
 
 
-def _operation(staged: Staged, operation: Json) -> list[Any]:
-    """Returns [found, value, mod_index]."""
+def _operation(staged: Staged, operation: Json, unknown: tuple[bool | None, ...]) -> list[Any]:
+    """Returns [found, value, mod_index]. `unknown`: what a put without `previous` may say instead of the true `found`."""
     kind, key = operation["kind"], operation["key"]
     old = staged.get(key)
     new = _changed(staged, operation, old)
@@ -69,7 +91,9 @@ def _operation(staged: Staged, operation: Json) -> list[Any]:
         staged.set(key, new)
     if kind == "get" or operation.get("previous"):
         return [True, old.value, old.mod_index] if old else [False, "", 0]
-    return [None if kind == "put" else old is not None, new.value if new and kind == "increment" else "", 0]
+    if kind == "put":
+        return [None if old and old.expires else OneOf((old is not None, *unknown)), "", 0]
+    return [old is not None, new.value if new and kind == "increment" else "", 0]
 
 
 def _changed(staged: Staged, operation: Json, old: Record | None) -> Record | None:
@@ -77,9 +101,10 @@ def _changed(staged: Staged, operation: Json, old: Record | None) -> Record | No
     if kind == "cas" and base.mod_index != operation["mod_index"]:
         raise Rejected("COMPARE_FAILED")
     if operation.get("keep_ttl"):
-        return Record(operation["value"], staged.index, base.ttl)
+        return Record(operation["value"], staged.index, base.ttl, attached=staged.kept_attachment(old))
     if kind in ("put", "cas"):
-        return staged.new_record(operation["value"], operation.get("ttl_us", 0), operation.get("lease", 0))
+        record = staged.new_record(operation["value"], operation.get("ttl_us", 0), operation.get("lease", 0))
+        return dataclasses.replace(record, attached=operation.get("attach", False))
     if kind in UPDATES:
         return updates.updated(staged, operation, old)
     return None if kind == "delete" else old
@@ -123,7 +148,7 @@ def _revoke_lease(staged: Staged, command: Json) -> Json:
     return {"deleted": len(staged.records)}
 
 
-COMMANDS = {
+COMMANDS: dict[str, Callable[[Staged, Json], Json]] = {
     "transaction": _transaction,
     "delete_range": _delete_range,
     "range_transaction": range_model.execute,

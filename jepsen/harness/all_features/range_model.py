@@ -9,10 +9,14 @@ from harness.all_features.messages import Json, UPDATES, expand
 from harness.all_features.state import Record, Rejected, Staged
 
 RELATIONS = {"=": operator.eq, "!=": operator.ne, "<": operator.lt, ">": operator.gt}
+VERSIONED = ("version", "create_index")  # the fields that only history keeps
 
 
 def execute(staged: Staged, command: Json) -> Json:
-    return {"ranges": _transaction(staged, command)}
+    answer = {"ranges": _transaction(staged, command)}
+    staged.drop_transient_keys()
+    staged.state.orders[staged.index] = list(staged.records)
+    return answer
 
 
 def require_history(staged: Staged, index: int) -> None:
@@ -71,13 +75,21 @@ def _holds(staged: Staged, comparison: Json) -> bool:
         return related(len(records), operand)
     if not records:
         return comparison.get("or_absent", False) if target == "value" else related(0, operand)
+    if target in VERSIONED and len({related(number, operand) for number in (1, max(1, operand), operand + 1)}) > 1:
+        staged.require_versions(records)
     operand = expand(operand) if target == "value" else operand
     return all(related(_field(key, record, target), operand) for key, record in records.items())
 
 
 def _items(staged: Staged, records: dict[str, Record], keys_only: bool = False) -> list[list[Any]]:
     return [
-        [key, "" if keys_only else record.value, record.mod_index, *staged.state.metadata(key, record, staged.index)]
+        [
+            key,
+            "" if keys_only else record.value,
+            record.mod_index,
+            *staged.state.metadata(key, record, staged.index),
+            record.attached,
+        ]
         for key, record in records.items()
     ]
 
@@ -91,7 +103,8 @@ def _put(staged: Staged, put: Json) -> list[Any]:
     if put.get("keep_expiry"):
         staged.set(key, updates.with_value(staged, old, value))
     else:
-        staged.set(key, staged.new_record(value, put.get("ttl_us", 0), lease))
+        attached = staged.kept_attachment(old) if put.get("keep") == "lease" else False
+        staged.set(key, dataclasses.replace(staged.new_record(value, put.get("ttl_us", 0), lease), attached=attached))
     return _write_result(staged, put, old)
 
 
@@ -116,8 +129,6 @@ def _delete(staged: Staged, delete: Json) -> list[Any]:
     records = _present(staged, delete)
     for key in records:
         staged.set(key, None)
-        if not staged.state.get(key, staged.index):  # An update in this command created it, so watches see nothing.
-            del staged.records[key]
     return [_items(staged, records if delete["previous"] else {}), len(records), False, [], 0]
 
 
@@ -127,12 +138,10 @@ def _read(staged: Staged, read: Json) -> list[Any]:
     records = _records_at(staged, read, read["as_of"]) if read["as_of"] else _present(staged, read)
     if read["count_only"]:
         return [[], len(records), False, [], 0]
-    passed = [
-        (key, record)
-        for key, record in records.items()
-        if record.mod_index >= read["min_mod_index"]
-        and (record.create_index or 0) <= (read["max_create_index"] or 2**64)
-    ]
+    recent = {key: record for key, record in records.items() if record.mod_index >= read["min_mod_index"]}
+    if read["sort_by"] in VERSIONED or read["max_create_index"]:
+        staged.require_versions(recent)
+    passed = [item for item in recent.items() if (item[1].create_index or 0) <= (read["max_create_index"] or 2**64)]
     passed.sort(
         key=lambda item: _field(item[0], item[1], read["sort_by"]), reverse=read["descending"]
     )  # ties stay in key order

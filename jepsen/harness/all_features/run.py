@@ -16,9 +16,11 @@ from harness.all_features import checkers, clients, history_clients, messages, r
 from harness.all_features.caller import Abandoned, Caller, Journal, tls_context
 from harness.all_features.etcd_reader import EtcdReader
 from harness.all_features.http_reader import HttpReader
+from harness.all_features.http_writer import HttpWriter
 from harness.all_features.intruder import Intruder, USER as INTRUDER
 from harness.all_features.messages import END, EXPIRING, Json, LOCKS, PREFIX
 from harness.all_features.rebuilds import has_unexplained_rebuild
+from harness.feature_rise import RiseObserver
 from harness.plan import Plan
 from harness.recording import Recording
 
@@ -48,6 +50,7 @@ class Run:
         self._plan, self._cluster, self._recording = plan, cluster, recording
         self._certs = cluster.directory / "certs"
         self._journal = Journal(recording.now_us)
+        self._features = RiseObserver(cluster)
         self._stop, self._stop_intruders = threading.Event(), threading.Event()
         self._callers: list[Caller] = []
         self._threads: list[threading.Thread] = []
@@ -81,10 +84,12 @@ class Run:
         leader = self._cluster.leader()
         with wire.Connection(leader.address, TIMEOUT, tls=leader.tls) as connection:
             self._cluster_id = connection.cluster_id
+        self._features.start()
         return self
 
     def __exit__(self, *_: object) -> None:
         self._end_threads()
+        self._features.stop()
         for recipe in self._recipes:
             recipe.kill()
         for caller in self._callers:
@@ -104,13 +109,14 @@ class Run:
         steps += [clients.Watcher(self._caller("writer"), self._cluster_id).step for _ in range(WATCHERS)]
         steps += [clients.Locker(self._caller("locker"), self._caller("operator")).step for _ in range(LOCKERS)]
         steps.append(HttpReader(self._caller("writer"), tls_context(self._certs, "writer")).step)
+        steps.append(HttpWriter(self._caller("writer"), tls_context(self._certs, "writer")).step)
         self._threads = [self._thread(self._repeat, step, pause) for step in steps]
         self._threads.append(
             self._thread(self._repeat, clients.Administrator(self._caller("operator"), self._cluster).step, 1.5)
         )
         for step, step_pause in (
             (history_clients.Historian(self._caller("operator")).step, 0.5),
-            (history_clients.RangeWriter(self._caller("writer")).step, pause),
+            (history_clients.RangeWriter(self._caller("writer"), self._features.rise).step, pause),
             (history_clients.Tenant(self._caller("writer")).step, pause),
             (EtcdReader(self._caller("writer"), tls_context(self._certs, "writer")).step, pause),
             (EtcdReader(self._caller("operator"), tls_context(self._certs, "operator")).snapshot, 1.0),
@@ -152,6 +158,7 @@ class Run:
             self._threads = [self._thread(self._restart_all)]
             self._join(self._threads)
         self._end_threads()
+        self._journal.add(self._features.conclude())
         self._record_register_denials(self._recording.path)
         rows = checkers.check(self._journal.save(self._recording.path.with_name("features.jsonl")))
         rows += [recipe.judge() for recipe in self._recipes]

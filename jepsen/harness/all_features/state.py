@@ -2,6 +2,7 @@
 
 import bisect
 import dataclasses
+from collections.abc import Iterable
 from typing import Generic, TypeVar
 
 from harness.all_features.messages import HISTORY, LONG_TTL_US
@@ -40,6 +41,7 @@ class Record:
     # Both are None if the previous record may have expired.
     create_index: int | None = None
     version: int | None = None
+    attached: bool | None = False  # to a session. None if it depends on a feature version that is not known
 
     @property
     def expires(self) -> bool:
@@ -87,6 +89,8 @@ class State:
         self.records: Versioned[str, Record] = Versioned()
         self.leases: Versioned[int, Lifetime] = Versioned()
         self.settings: list[tuple[int, HistorySetting]] = [(0, HistorySetting())]
+        self.orders: dict[int, list[str]] = {}  # by index: the order in which watches must report the keys
+        self.optional_changes: set[Change] = set()
         self._changes: list[Change] = []
 
     def keys(self, first: str, last: str) -> list[str]:
@@ -129,9 +133,10 @@ class State:
 class Staged:
     """The changes of one command to the keys. They take effect once all of it has succeeded."""
 
-    def __init__(self, state: State, index: int, invoked: int) -> None:
-        self.state, self.index, self.invoked = state, index, invoked
-        self.records: dict[str, Record | None] = {}
+    def __init__(self, state: State, index: int, invoked: int, is_new: bool | None) -> None:
+        """`is_new`: whether the cluster has the new feature version, or None if that is not known."""
+        self.state, self.index, self.invoked, self.is_new = state, index, invoked, is_new
+        self.records: dict[str, Record | None] = {}  # in the order of their first writes
 
     def get(self, key: str) -> Record | None:
         return self.records[key] if key in self.records else self.state.get(key, self.index)
@@ -139,6 +144,24 @@ class Staged:
     def present(self, first: str, last: str) -> dict[str, Record]:
         keys = sorted({*self.state.keys(first, last), *(key for key in self.records if first <= key < last)})
         return {key: record for key in keys if (record := self.get(key))}
+
+    def kept_attachment(self, old: Record | None) -> bool | None:
+        """Whether the key is attached after a write that keeps its lease."""
+        if self.is_new is False or not old:
+            return False
+        return old.attached and self.is_new
+
+    def require_versions(self, keys: Iterable[str]) -> None:
+        """The previous feature version answers as if each key without history had version 1."""
+        if self.is_new and not all(self.state.covers(key, self.index) for key in keys):
+            raise Rejected("INVALID")
+
+    def drop_transient_keys(self) -> list[str]:
+        """Drops and returns the keys that are absent before and after the command."""
+        keys = [key for key, record in self.records.items() if not record and not self.state.get(key, self.index)]
+        for key in keys:
+            del self.records[key]
+        return keys
 
     def lease(self, lease: int) -> Lifetime:
         found = self.state.leases.get(lease, self.index)

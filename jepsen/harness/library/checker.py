@@ -6,7 +6,7 @@ import itertools
 from collections.abc import Callable
 
 from harness import outcome
-from harness.library import holds, reads, watches, writes
+from harness.library import holds, reads, unversioned, watches, writes
 from harness.library.ledger import Json, Ledger, Problems
 from harness.neighbours.health import Health
 
@@ -24,16 +24,25 @@ def check(journal: list[Json], stall: float, health: Health | None) -> list[Json
 def _rules(health: Health | None) -> dict[str, Rules]:
     return {
         "library-writes": {
-            "write": [writes.outcome, writes.effect],
+            "write": [writes.outcome, writes.effect, writes.rewrites],
             "ordered": [writes.order],
             "clear": [writes.cleared],
+            "unversioned-put": [unversioned.found],
+            "unversioned-compare": [unversioned.comparison],
         },
         "library-tokens": {kind: [reads.tokens] for kind in ("read", "write", "page", "hold")},
         "library-reads": {"read": [reads.freshness, reads.contents]},
-        "library-watches": {"page": [watches.changes, watches.age, watches.trouble], "watch-error": [watches.failure]},
-        "library-mirrors": {"copy": [reads.contents, watches.position, watches.age], "update": [watches.changes]},
+        "library-watches": {
+            "page": [watches.changes, watches.order, watches.age, watches.trouble],
+            "watch-error": [watches.failure],
+        },
+        "library-mirrors": {
+            "copy": [reads.contents, watches.position, watches.age],
+            "update": [watches.changes, watches.order],
+        },
         "library-holds": {
             "hold": [holds.acquisition, holds.loss, functools.partial(holds.renewal, health)],
+            "kept": [holds.attachment],
             "guarded": [holds.guard],
             "leaders": [holds.observations],
         },

@@ -33,6 +33,13 @@ def loss(hold: Json, ledger: Ledger) -> Problems:
         yield f"had lost() false after it released {hold['key']}"
 
 
+def attachment(update: Json, ledger: Ledger) -> Problems:
+    """An update keeps a key's session from the new feature version, and detaches it before."""
+    if ledger.rise.is_new(update["index"]) not in (None, update["attached"]):
+        result = "kept" if update["attached"] else "removed"
+        yield f"{result} the session of {update['key']} at revision {update['index']}, against its feature version"
+
+
 def renewal(health: Health | None, hold: Json, _: Ledger) -> Problems:
     if health and "lost" in hold and hold["ttl_ms"] >= SAFE_TTL_MS and health.covers(hold["began"], hold["lost"]):
         yield f"lost {hold['key']} in a healthy cluster"

@@ -42,9 +42,6 @@ def freshness(read: Json, ledger: Ledger) -> Problems:
 
 def contents(read: Json, ledger: Ledger) -> Problems:
     keys = read.get("keys") or ledger.keys(read["range"])
-    if read.get("states", 1) > 1 and "as_of" not in read:
-        yield from _resumed(read, keys, ledger)
-        return
     expected = _shown(read, ledger.items(keys, read["index"]))[: read.get("limit") or None]
     if wrong := difference(read["items"], [] if read.get("count_only") else expected):
         yield f"returned {wrong} at index {read['index']}"
@@ -60,21 +57,3 @@ def _shown(read: Json, items: list[list[Any]]) -> list[list[Any]]:
             key, value, revision = key[:end], "", 0
         shown[key] = [key, "" if read.get("keys_only") else value, revision]
     return list(shown.values())
-
-
-def _resumed(read: Json, keys: list[str], ledger: Ledger) -> Problems:
-    """Each item of a resumed ForEach is from a state between its position and its end."""
-    indexes = {read["index"], *(change.revision for change in ledger.changes(keys, read["index"], read["seen"]))}
-    states = [_shown(read, ledger.items(keys, index)) for index in indexes]
-    names = [item[0] for item in read["items"]]
-    if names != sorted(set(names)):
-        yield f"resumed, and repeated or reordered keys: {names}"
-    if read["count"] != len(names) or 0 < read["limit"] < len(names):
-        yield f"resumed, and returned {len(names)} items with a count of {read['count']} and a limit of {read['limit']}"
-    for item in read["items"]:
-        if not any(item in state for state in states):
-            yield f"resumed, and returned {item}, which is in no state from its position {read['index']} on"
-    is_cut_short = 0 < read["limit"] <= len(names)
-    for name in sorted(set.intersection(*({item[0] for item in state} for state in states)) - set(names)):
-        if not (is_cut_short and name > names[-1]):
-            yield f"resumed, and skipped {name}"

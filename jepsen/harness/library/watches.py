@@ -7,7 +7,6 @@ from harness.library.reads import CLOCK_RATE
 
 
 def changes(page: Json, ledger: Ledger) -> Problems:
-    """The order of the changes within one write is not promised."""
     if page["index"] < page["from"]:
         yield f"went back from index {page['from']} to {page['index']}"
     revisions = [change[0] for change in page["changes"]]
@@ -19,6 +18,26 @@ def changes(page: Json, ledger: Ledger) -> Problems:
     ]
     if wrong := difference(sorted(page["changes"], key=lambda change: change[:2]), expected):
         yield f"delivered {wrong} between the indexes {page['from']} and {page['index']} (revision, key, value, previous value)"
+
+
+def order(page: Json, ledger: Ledger) -> Problems:
+    """A transaction's changes arrive in the order in which it first wrote their keys."""
+    for revision, group in itertools.groupby(page["changes"], key=lambda change: change[0]):
+        keys, write = [change[1] for change in group], ledger.rewrites.get(revision)
+        if write and ledger.is_range_transaction(write, revision):
+            expected = [key for key in _written_keys(write, revision, ledger) if key in keys]
+            if keys != expected:
+                yield f"delivered the keys {keys} at revision {revision}, which were written in the order {expected}"
+
+
+def _written_keys(write: Json, revision: int, ledger: Ledger) -> list[str]:
+    """The delete of an absent key writes nothing."""
+    keys = [
+        target[0] if kind == "delete" else target
+        for kind, target, *_ in write["steps"]
+        if kind in ("put", "increment") or (kind == "delete" and ledger.version(target[0], revision - 1).value)
+    ]
+    return list(dict.fromkeys(keys))
 
 
 def age(entry: Json, ledger: Ledger) -> Problems:

@@ -1,5 +1,6 @@
 """The rules for writes. All puts of one call store the same value, which no other call uses."""
 
+import itertools
 from collections.abc import Iterable
 from typing import Any
 
@@ -28,12 +29,30 @@ def effect(write: Json, ledger: Ledger) -> Problems:
         keys = [*ledger.keys([DATA, DATA + "~"]), *(step[1] for step in write["steps"] if step[0] in ("put", "get"))]
         before = revision - 1 if write.get("committed", True) else revision
         state = {key: ledger.version(key, before).value for key in sorted(keys)}
-        for step in write["steps"]:
+        for step in write["steps"] if ledger.is_range_transaction(write, revision) else _without_blind_finds(write):
             if wrong := _replay(step, state, write.get("value")):
                 yield f"took place at revision {revision}, but its {step[0]} of {step[1]} returned {wrong}"
         stored = [(key, ledger.version(key, revision).value) for key in state]
         if not write.get("aborted") and (wrong := difference(stored, list(state.items()))):
             yield f"took place at revision {revision}, where the cluster stored {wrong}"
+
+
+def _without_blind_finds(write: Json) -> list[list[Any]]:
+    """A put in a plain transaction does not read its key, and says that it was absent."""
+    pairs = itertools.pairwise([*write["steps"], [""]])
+    return [step for step, after in pairs if (step, after) != (["found", step[1], False], ["put", step[1]])]
+
+
+def rewrites(write: Json, ledger: Ledger) -> Problems:
+    """Execute can always put a key twice, and ExecuteRange can from the new feature version."""
+    if not write.get("rewrites"):
+        return
+    is_limited = write["call"] == "ExecuteRange"
+    if write.get("error") in ("INVALID", "UNSUPPORTED") and not (is_limited and ledger.rise.upgraded):
+        yield f"was rejected with {write['error']} for writing a key twice"
+    for revision in applied_at(write, ledger):
+        if is_limited and ledger.rise.is_new(revision) is False:
+            yield f"put a key twice at revision {revision}, which the previous release cannot apply"
 
 
 def _within(bounds: list[str], keys: Iterable[str]) -> list[str]:
@@ -51,6 +70,8 @@ def _replay(step: list[Any], state: dict[str, str | None], value: str | None) ->
             state.update(dict.fromkeys(_within(bounds, state)))
         case ["get", key, found]:
             return difference([found], [state[key]])
+        case ["found", key, found] if found is not None:
+            return difference([found], [state[key] is not None])
         case ["scan", bounds, limit, keys_only, items]:
             expected = [[key, "" if keys_only else state[key]] for key in _within(bounds, state) if state[key]]
             return difference([item[:2] for item in items], expected[: limit or None])
@@ -77,3 +98,5 @@ def cleared(clear: Json, ledger: Ledger) -> Problems:
     keys = ledger.keys(clear["range"])
     if (left := len(ledger.items(keys, clear["index"]))) or clear["deleted"] != len(keys):
         yield f"reported {clear['deleted']} of {len(keys)} keys as deleted, and left {left}"
+    elif clear["steps"] != 1 or len(ledger.items(keys, clear["index"] - 1)) != len(keys):
+        yield f"reported {clear['steps']} steps, and did not delete all {len(keys)} keys in one at index {clear['index']}"

@@ -167,6 +167,16 @@ def _range_updates(stock: Stock) -> Iterator[Request]:
     yield range_write([{"put": {"key": long_key(SCRATCH, 2), "value": stock.value(), "keep_expiry": True}}])
 
 
+def _range_rewrites(stock: Stock) -> Iterator[Request]:
+    parts, key = own.RANGE_TRANSACTION_PARTS, f"{SCRATCH}rewritten"
+    yield range_write([{"put": {"key": key}}, {"delete": {"range": bounds(SCRATCH)}}] * (parts // 2))
+    puts = [{"put": {"key": f"{PLAIN}blind/{number}", "ttl_us": SECOND}} for number in range(parts)]
+    yield write("range_transaction", {"then": puts, "blind": True})
+    # The limit on visited bytes does not apply to this few single keys.
+    touches = ({"key": stock.big_key(), "update": "TOUCH", "ttl_us": HOUR} for _ in range(own.TRANSACTION_PARTS))
+    yield range_write({"put": touch} for touch in touches)
+
+
 def _range_transaction(stock: Stock) -> Iterator[Request]:
     parts = own.RANGE_TRANSACTION_PARTS
     count = [{"read": {"range": bounds(MANY), "count_only": True}}]
@@ -179,6 +189,7 @@ def _range_transaction(stock: Stock) -> Iterator[Request]:
     yield range_write({"put": {"key": key, "keep_value": True}} for key in stock.big_keys(own.VISITED_VALUES))
     yield range_write({"put": {"key": f"{SCRATCH}{number}", "value": b"x" * 300}} for number in range(parts))
     yield from _range_updates(stock)
+    yield from _range_rewrites(stock)
     yield range_write([{"delete": {"range": bounds(SCRATCH)}}])
     nested: Json = {"read": {"range": bounds(MANY), "keys_only": True, "limit": 10_000}}
     for _ in range(own.NESTING - 1):

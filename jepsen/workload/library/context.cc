@@ -88,4 +88,8 @@ Json Describe(const Range& range) {
   return Json::array({range.first, range.last});
 }
 
+Json Describe(Found found) {
+  return found == Found::kUnknown ? Json() : Json(found == Found::kYes);
+}
+
 }  // namespace quorate::library

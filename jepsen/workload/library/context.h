@@ -60,5 +60,6 @@ class Context {
 std::string Abbreviated(const std::string& value);
 Json Describe(const std::vector<Item>& items);
 Json Describe(const Range& range);
+Json Describe(Found found);  // null if it is unknown
 
 }  // namespace quorate::library

@@ -1,6 +1,7 @@
 // Locks, leaderships, sessions and leases. Each holds one key, whose versions show when it ended.
 #include <atomic>
 #include <boost/asio/use_future.hpp>
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <mutex>
@@ -179,6 +180,44 @@ void HoldLock(const Actor& actor, const std::string& key) {
   write();
 }
 
+// Changes the value from "0" to the hold's, unless the key has changed since `revision`.
+bool TryUpdate(const Actor& actor, const Hold& hold, std::uint64_t revision) {
+  if (actor.chance.Of(0.5)) {
+    const auto replace = [&](const std::optional<std::string>& current) {
+      return current == "0" ? NewValue(hold.value()) : NewValue::Abort();
+    };
+    return actor.client.Update(hold.key(), replace).has_value();
+  }
+  const Transaction increment{.when = {Compare::Revision(hold.key(), Relation::kEqual, revision)},
+                              .then = {Change::Increment(hold.key(), std::stoll(hold.value()))}};
+  return actor.client.Execute(increment).has_value();
+}
+
+// These two write the hold's key, and return its revision if it is attached to the session.
+
+std::optional<std::uint64_t> Attach(const Actor& actor, const Hold& hold, const Session& session,
+                                    const std::string& value) {
+  const auto put = actor.client.Put(hold.key(), value, {.session = session, .attach = true});
+  return put ? std::optional(put->revision) : std::nullopt;
+}
+
+std::optional<std::uint64_t> AttachAndUpdate(const Actor& actor, const Hold& hold,
+                                             const Session& session) {
+  const std::optional<std::uint64_t> attached = Attach(actor, hold, session, "0");
+  if (!attached) return std::nullopt;
+  Json entry = actor.Begin("An update");
+  Await([&] { return TryUpdate(actor, hold, *attached); });
+  Result<MultiGetReply> got;
+  Await([&] { return (got = actor.client.MultiGet({hold.key()})).has_value(); });
+  if (got->items.empty()) return std::nullopt;
+  const Item& item = got->items.front();
+  entry.update({{"key", item.key}, {"index", item.revision}, {"attached", item.attached}});
+  actor.End("kept", std::move(entry));
+  if (item.attached) return item.revision;
+  Await([&] { return actor.client.Delete(hold.key()).has_value(); });
+  return std::nullopt;
+}
+
 }  // namespace
 
 void HoldContendedLock(const Actor& actor) {
@@ -216,10 +255,11 @@ void HoldSession(const Actor& actor) {
   Hold hold(actor, "OpenSession", NewHeldKey(actor), AnyTtl(actor));
   const auto session = actor.client.OpenSession({.ttl = hold.ttl(), .on_lost = hold.OnLost()});
   if (!session) return;
-  const auto put =
-      actor.client.Put(hold.key(), hold.value(), {.session = *session, .attach = true});
-  if (!put) return;
-  hold.OnAcquired(put->revision, [&session] { return session->lost(); });
+  const std::optional<std::uint64_t> revision = actor.chance.Of(0.5)
+                                                    ? Attach(actor, hold, *session, hold.value())
+                                                    : AttachAndUpdate(actor, hold, *session);
+  if (!revision) return;
+  hold.OnAcquired(*revision, [&session] { return session->lost(); });
   const milliseconds between_writes = actor.Millis({1500, 6000});
   do {
     hold.KeepUpTo(between_writes);

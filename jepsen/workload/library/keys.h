@@ -12,9 +12,11 @@ inline constexpr const char* kData = "lib/data/";        // contended by all wri
 inline constexpr const char* kHeld = "lib/held/";        // attached to a session or a lease
 inline constexpr const char* kLarge = "lib/large/";      // for writes that watches receive in parts
 inline constexpr const char* kPrivate = "lib/private/";  // each with one writer
+inline constexpr const char* kTail = "lib/tail/";        // the last keys with history
 inline constexpr const char* kLock = "lib/held/lock";
 inline constexpr const char* kElection = "lib/held/election";
 inline constexpr const char* kBallast = "library-ballast";
+inline constexpr const char* kUnversioned = "library-unversioned/";  // each with one writer
 
 // Under kData, in order. Some keys extend others, or directly follow a group of a listing.
 inline constexpr std::array kDataNames = {"a",     "a/1",   "a/1/x", "a/2", "a0",  "b/1",
@@ -29,6 +31,12 @@ inline std::string ProclaimedKey() {
 // changes in the nodes' memory, and fails with kCompacted when it falls behind.
 inline Range VolatileDataRange() {
   return {"lib", Range::Prefix(kData).last};
+}
+
+// Holds the keys of kTail, but ends outside the history's prefix. A scan of it that has lost its
+// cursor can continue only if the rest is unchanged.
+inline Range VolatileTailRange() {
+  return {kTail, "lib1"};
 }
 
 }  // namespace quorate::library

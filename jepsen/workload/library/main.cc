@@ -26,12 +26,15 @@ struct RoleKind {
   int pause_ms;           // at most, between two rounds
 };
 
-constexpr std::array<RoleKind, 16> kRoles = {{
+constexpr std::array<RoleKind, 19> kRoles = {{
     {"a write", WriteOnce, 2, 200},
     {"a session's write", WriteInSession, 2, 200},
     {"a long write", WriteBallast, 2, 1500},
+    {"a burst of writes", WriteTail, 2, 3000},
     {"a closing client", WriteAndClose, 1, 2000},
     {"Update or Transact", UpdateOrTransact, 6, 400},
+    {"a transaction with repeated writes", WriteKeysRepeatedly, 2, 600},
+    {"a key without history", UseKeyWithoutHistory, 1, 400},
     {"a get", ReadKeys, 4, 150},
     {"a scan", ScanRange, 6, 200},
     {"a watch", WatchData, 2, 200},

@@ -13,12 +13,20 @@ void WriteInSession(const Actor& actor);
 void WriteAndClose(const Actor& actor);
 // Displaces the changes that the nodes keep in memory for watches.
 void WriteBallast(const Actor& actor);
+// Changes the keys of kTail in bursts, so that some scans of them meet a change and others do not.
+void WriteTail(const Actor& actor);
 // These make writes under kLarge that do not fit into one reply to a watch.
 void WriteManyKeys(const Actor& actor);
 void WriteLongValues(const Actor& actor);
 
 // transactions.cc
 void UpdateOrTransact(const Actor& actor);
+
+// rewrites.cc
+void WriteKeysRepeatedly(const Actor& actor);
+
+// unversioned.cc
+void UseKeyWithoutHistory(const Actor& actor);
 
 // readers.cc
 void ReadKeys(const Actor& actor);

@@ -11,13 +11,23 @@
 namespace quorate::library {
 namespace {
 
-// This exceeds one step of DeleteAll(), and two watch replies from history.
+// This exceeds the largest step of DeleteRange(), and two watch replies from history.
 constexpr int kManyKeys = 1'050;
 // A change with this value and an equal previous one exceeds one watch reply.
 constexpr std::size_t kLongValueBytes = 900 << 10;
 // A node keeps at least one block of 64 KiB of changes, and two such values exceed that.
 constexpr std::size_t kBallastBytes = 33 << 10;
 constexpr milliseconds kLargeWriteTimeout{5'000};
+
+// Ends the entry of a write of one key, and adds whether the key existed.
+void EndKeyWrite(const Actor& actor, Json entry, const std::string& key,
+                 const Result<WriteReply>& reply) {
+  if (reply) {
+    Json& steps = entry["steps"];
+    steps.insert(steps.begin(), Json::array({"found", key, Describe(reply->found)}));
+  }
+  actor.EndWrite(std::move(entry), reply);
+}
 
 // Starts a put, or a compare-and-set that mostly fails. `fields` are added to its entry.
 std::future<bool> StartWrite(const Actor& actor, WriteOptions options, const Json& fields) {
@@ -32,8 +42,8 @@ std::future<bool> StartWrite(const Actor& actor, WriteOptions options, const Jso
 
   const auto session_usable = std::make_shared<std::promise<bool>>();
   std::future<bool> ended = session_usable->get_future();
-  const auto record = [&actor, entry, session_usable](const Result<WriteReply>& reply) {
-    actor.EndWrite(entry, reply);
+  const auto record = [&actor, entry, key, session_usable](const Result<WriteReply>& reply) {
+    EndKeyWrite(actor, entry, key, reply);
     session_usable->set_value(reply || reply.error().code != ErrorCode::kOutOfOrder);
   };
   if (conditional) {
@@ -58,14 +68,14 @@ void PutRepeatedly(const Actor& actor) {
   };
   static_cast<void>(put());
   actor.PauseUpTo(milliseconds(200));
-  actor.EndWrite(entry, put());
+  EndKeyWrite(actor, entry, key, put());
 }
 
 void DeleteKey(const Actor& actor) {
   const std::string key = actor.AnyKey();
   Json entry = actor.Begin("Delete");
   entry["steps"].push_back(Json::array({"delete", Describe(Range::Key(key))}));
-  actor.EndWrite(entry, actor.client.Delete(key));
+  EndKeyWrite(actor, entry, key, actor.client.Delete(key));
 }
 
 }  // namespace
@@ -108,6 +118,17 @@ void WriteBallast(const Actor& actor) {
   static_cast<void>(actor.client.Put(kBallast, std::string(kBallastBytes, '.')));
 }
 
+void WriteTail(const Actor& actor) {
+  constexpr std::uint64_t kKeys = 12;
+  for (const std::int64_t end = actor.AnyTimeWithin(milliseconds(2000)); actor.Before(end);) {
+    const std::string key = actor.context.Track(kTail + std::to_string(actor.chance.Below(kKeys)));
+    const std::string value = actor.context.NewValue();
+    const Json entry = actor.BeginPut("Put", key, value);
+    EndKeyWrite(actor, entry, key, actor.client.Put(key, value));
+    actor.PauseUpTo(milliseconds(50));
+  }
+}
+
 void WriteManyKeys(const Actor& actor) {
   const std::string value = actor.context.NewValue();
   const std::string prefix = kLarge + value + '/';
@@ -124,7 +145,8 @@ void WriteManyKeys(const Actor& actor) {
   if (!reply) return;
   entry.update({{"range", Describe(Range::Prefix(prefix))},
                 {"index", reply->write.revision},
-                {"deleted", reply->deleted}});
+                {"deleted", reply->deleted},
+                {"steps", reply->steps}});
   actor.End("clear", std::move(entry));
 }
 

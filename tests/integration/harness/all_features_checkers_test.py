@@ -4,9 +4,11 @@ import unittest
 
 from harness.all_features import checkers, settings
 from harness.all_features.messages import DATA, END, EXPIRING, LOCKS, PREFIX
+from harness.feature_rise import Rise
 
 A, B, MORTAL, LOCK = DATA + "a", DATA + "b", EXPIRING + "0", LOCKS + "0"
 HOUR = 3_600_000_000
+NEW, HELD = Rise(new_from=1), Rise(old_through=100, upgraded=True)
 PLAIN = {
     "code": "OK",
     "have": 0,
@@ -17,6 +19,7 @@ PLAIN = {
     "results": [],
     "deleted": 0,
     "resume": "",
+    "ranges": [],
 }
 
 
@@ -90,8 +93,12 @@ def journal():
     }
 
 
-def verdicts(entries):
-    return {row["name"]: row["valid"] for row in checkers.check(list(entries.values())) if row["valid"] is not True}
+def check(entries, rise=NEW):
+    return checkers.check([rise.entry(), *entries.values()])
+
+
+def verdicts(entries, rise=NEW):
+    return {row["name"]: row["valid"] for row in check(entries, rise) if row["valid"] is not True}
 
 
 class Checkers(unittest.TestCase):
@@ -102,7 +109,7 @@ class Checkers(unittest.TestCase):
         entries = journal()
         entries["scan"]["items"][B][2] = True
         entries["transaction"]["answer"]["results"][1][2] = 3
-        details = {row["name"]: row["detail"] for row in checkers.check(list(entries.values()))}
+        details = {row["name"]: row["detail"] for row in check(entries)}
         self.assertIn(f"key {B}: record.has_ttl is True instead of False", details["states"])
         self.assertIn("answer.results[1].mod_index is 3 instead of 4", details["answers"])
 
@@ -211,7 +218,7 @@ def history_journal():
         "old": quick(4, {"kind": "put", "key": A, "value": "old"}),
         "on": quick(5, {"kind": "change_history", "enable": True}, floor=5),
         "grant": quick(6, {"kind": "grant_lease", "lease": 9, "ttl_us": 10**6}, lease=9, ttl_us=10**6),
-        "ranges": quick(7, ranges, ranges=[True, [[[[A, "old", 4, 4, 1, 0]], 1, False, [], 0]]]),
+        "ranges": quick(7, ranges, ranges=[True, [[[[A, "old", 4, 4, 1, 0, False]], 1, False, [], 0]]]),
         "compact": quick(8, {"kind": "compact", "past": 7}, floor=7),
         "keep": quick(9, {"kind": "keep_lease", "lease": 9}, ttl_us=10**6),
         "as-of": {
@@ -254,7 +261,7 @@ class HistoryCheckers(unittest.TestCase):
     def test_the_journal_is_valid(self):
         self.assertEqual(verdicts(history_journal()), {"locks": "unknown"})
 
-    def test_a_key_has_version_1_after_history_is_switched_off(self):
+    def test_a_key_has_no_version_after_history_is_switched_off(self):
         compare = {
             "kind": "range_transaction",
             "then": [],
@@ -262,8 +269,11 @@ class HistoryCheckers(unittest.TestCase):
             "if": [{"first": A, "is": "=", "target": "version", "operand": 1}],
         }
         entries = history_journal() | {"off": write(10, {"kind": "change_history", "enable": False}, 1, 10, floor=10)}
-        self.assertNotIn("answers", verdicts(entries | {"compare": write(11, compare, 1, 11, ranges=[True, []])}))
-        self.assertIn("answers", verdicts(entries | {"compare": write(11, compare, 1, 11, ranges=[False, []])}))
+        answers = {"holds": {"ranges": [True, []]}, "fails": {"ranges": [False, []]}, "rejected": {"code": "INVALID"}}
+        for rise, right in ((NEW, "rejected"), (HELD, "holds")):
+            for name, answer in answers.items():
+                found = verdicts(entries | {"compare": write(11, compare, 1, 11, **answer)}, rise)
+                self.assertEqual("answers" not in found, name == right, (rise, name))
 
     def test_each_fault_is_found_by_its_checker(self):
         good = history_journal()

@@ -2,6 +2,7 @@
 
 import unittest
 
+from harness.feature_rise import Rise
 from harness.library import checker
 from harness.library.ledger import DATA, ELECTION, PROCLAIMED
 from harness.neighbours.health import Health
@@ -35,10 +36,23 @@ GUARDED = PUT | {
     "guard": [ELECTION, 10],
     "after_loss": False,
 }
-CLEAR = {"f": "clear", "range": [B2, C], "index": 7, "deleted": 1}
+CLEAR = {"f": "clear", "range": [B2, C], "index": 7, "deleted": 1, "steps": 1}
 SCAN = {"f": "read", "range": ALL, "index": 5, "token": 5, "items": AT_5, "count": 4, "limit": 0}
 LISTING = SCAN | {"listing": True, "limit": 2, "count": 2, "items": [AT_5[0], [DATA + "b/", "", 0]]}
-RESUMED = SCAN | {"states": 2, "items": [*AT_5[:2], [C, "501", 6]], "count": 3}
+MIXED = SCAN | {"items": [*AT_5[:3], [C, "501", 6]]}  # from two states
+REWRITE = TRANSACT | {
+    "call": "Execute",
+    "rewrites": True,
+    "steps": [["found", A, True], ["put", A], ["found", C, True], ["increment", C], ["found", A, True], ["put", A]],
+}
+BLIND_REWRITE = REWRITE | {"steps": [["found", A, False], *REWRITE["steps"][1:]]}
+REVERSED_REWRITE = REWRITE | {"steps": REWRITE["steps"][2:]}
+REJECTED_REWRITE = REWRITE | {"value": "never", "result": "fail", "error": "UNSUPPORTED"}
+AS_RANGE = {"call": "ExecuteRange"}
+BLIND_PUT = {"f": "unversioned-put", "key": "plain", "puts": 0, "found": None}
+NO_VERSION = {"f": "unversioned-compare", "key": "plain", "puts": 2, "greater_than": 1}
+VERSION_1 = NO_VERSION | {"holds": False, "index": 5}
+KEPT = {"f": "kept", "key": ELECTION, "index": 10, "attached": True}
 PAGE = {
     "f": "page",
     "range": ALL,
@@ -78,7 +92,16 @@ CORRECT = [
     GUARDED,
     CLEAR,
     LISTING,
-    RESUMED,
+    PUT | {"steps": [["found", B1, False], ["put", B1]]},
+    PUT | {"steps": [["found", B1, None], ["put", B1]]},
+    REWRITE,
+    REWRITE | AS_RANGE,
+    BLIND_PUT,
+    BLIND_PUT | {"found": False},
+    NO_VERSION,
+    VERSION_1 | {"puts": 0},
+    VERSION_1 | {"greater_than": 0, "holds": True},
+    KEPT,
     SCAN | {"max_age": 0, "guarantees": True},
     SCAN | LATER | {"max_age": 1000},
     PAGE,
@@ -107,6 +130,18 @@ BROKEN = {
         ("out of order", *ordered(PUT, UNKNOWN | {"result": "fail", "error": "OUT_OF_ORDER"})),
         ("left 1", CLEAR | {"index": 6}),
         ("0 of 1", CLEAR | {"deleted": 0}),
+        ("in one", CLEAR | {"index": 8}),
+        ("2 steps", CLEAR | {"steps": 2}),
+        ("its found", PUT | {"steps": [["found", B1, True], ["put", B1]]}),
+        ("its found", BLIND_REWRITE),
+        ("writing a key twice", REJECTED_REWRITE),
+        ("writing a key twice", REJECTED_REWRITE | AS_RANGE),
+        ("found is True", BLIND_PUT | {"found": True}),
+        ("found is False", BLIND_PUT | {"found": False, "puts": 1}),
+        ("invented", VERSION_1),
+        ("answered False", VERSION_1 | {"greater_than": 0}),
+        ("was rejected", NO_VERSION | {"greater_than": 0}),
+        ("was rejected", NO_VERSION | {"puts": 0}),
     ],
     "tokens": [
         ("Seen()", PUT | {"seen": 2}),
@@ -124,15 +159,12 @@ BROKEN = {
         ("nothing instead", SCAN | {"items": AT_5[:3]}),
         ("instead of nothing", SCAN | {"limit": 3}),
         ("instead", LISTING | {"items": AT_5[:2]}),
-        ("instead", RESUMED | {"states": 1}),
+        ("instead", MIXED),
         ("counted", SCAN | {"count_only": True, "items": [], "count": 5}),
-        ("repeated", RESUMED | {"items": [AT_5[0], *AT_5]}),
-        ("limit of 2", RESUMED | {"limit": 2}),
-        ("in no state", RESUMED | {"index": 6}),
-        ("skipped", RESUMED | {"items": AT_5[1:]}),
     ],
     "watches": [
         ("went back", PAGE | {"index": 4, "changes": []}),
+        ("written in the order", PAGE, REVERSED_REWRITE),
         ("out of order", PAGE | {"changes": AFTER_5[::-1]}),
         ("instead", PAGE | {"changes": AFTER_5[1:]}),
         ("instead", PAGE | {"from": 6}),
@@ -155,6 +187,7 @@ BROKEN = {
         ("instead", PAGE | {"f": "update", "from": 4}),
     ],
     "holds": [
+        ("removed the session", KEPT | {"attached": False}),
         ("did not write", HOLD | {"index": 11}),
         ("another holder", HOLD | {"index": 15, "value": "usurper"}),
         ("lost() false", HOLD | {"held": 13_001}),
@@ -175,10 +208,23 @@ BROKEN = {
     ],
 }
 
+# The same for a cluster that is held at the previous feature version.
+HELD = Rise(old_through=15, upgraded=True)
+CORRECT_IF_HELD = [BLIND_REWRITE, PAGE, REJECTED_REWRITE | AS_RANGE, VERSION_1, KEPT | {"attached": False}]
+BROKEN_IF_HELD = {
+    "writes": [
+        ("its found", REWRITE | {"steps": [["found", C, False], *REWRITE["steps"][3:]]}),
+        ("writing a key twice", REJECTED_REWRITE),
+        ("previous release cannot apply", REWRITE | AS_RANGE),
+        ("was rejected", NO_VERSION),
+    ],
+    "holds": [("kept the session", KEPT)],
+}
 
-def check(entries, faults=()):
+
+def check(entries, faults=(), rise=Rise(new_from=1)):
     versions = [{"f": "versions", "key": key, "versions": listed} for key, listed in VERSIONS.items()]
-    journal = [*CLOCK, *(COMMON | entry for entry in (*entries, END)), *versions]
+    journal = [*CLOCK, *(COMMON | entry for entry in (rise.entry(), *entries, END)), *versions]
     return {row["name"].removeprefix("library-"): row for row in checker.check(journal, 0, Health(list(faults), 0))}
 
 
@@ -189,10 +235,19 @@ class Rules(unittest.TestCase):
         )
 
     def test_each_rule_can_fail(self):
-        for name, cases in BROKEN.items():
+        self.assert_broken(BROKEN)
+
+    def test_a_held_cluster_has_the_rules_of_the_previous_version(self):
+        for entries in (CORRECT_IF_HELD, [REVERSED_REWRITE, PAGE]):
+            self.assertEqual([row for row in check(entries, rise=HELD).values() if row["valid"] is False], [])
+        self.assert_broken(BROKEN_IF_HELD, rise=HELD)
+
+    def assert_broken(self, broken, **cluster):
+        for name, cases in broken.items():
             for words, *entries in cases:
                 with self.subTest(name=name, entries=entries):
-                    self.assertIn(words, "\n".join(one["sentence"] for one in check(entries)[name].get("listed", [])))
+                    listed = check(entries, **cluster)[name].get("listed", [])
+                    self.assertIn(words, "\n".join(one["sentence"] for one in listed))
 
     def test_a_fault_excuses_a_lost_hold(self):
         fault = {"fault": "kill-all", "nodes": [1], "at": 11_000, "until": 12_000}
