@@ -10,7 +10,7 @@ quorate_library(quorate_tools
   cluster/member_links.cc
   cluster/expect_backups.cc cluster/global.cc cluster/membership.cc cluster/status.cc
   common/bulk_writer.cc common/certificate_warning.cc common/cluster_id.cc common/command.cc common/exit_code.cc
-  common/interrupt.cc common/node_documents.cc
+  common/interrupt.cc common/list_states.cc common/node_documents.cc
   common/nodes.cc common/output.cc common/plaintext_sign_in.cc common/page_reader.cc common/progress.cc common/read_arguments.cc
   common/credential_files.cc common/request_ids.cc
   common/replaced_file.cc common/settings.cc common/status_line.cc
@@ -24,7 +24,7 @@ quorate_library(quorate_tools
   kv/change_command.cc kv/child.cc kv/deferred_suspension.cc kv/delete_range.cc kv/explain.cc kv/get.cc kv/lock.cc kv/scan.cc
   kv/transaction_text.cc kv/txn.cc kv/watch.cc
   kv/descendants.cc kv/elect.cc kv/history.cc kv/lease.cc kv/lock_holder.cc kv/range_text.cc kv/supervised_command.cc
-  kv/delete_batch.cc kv/delete_output.cc kv/version_warning.cc kv/writes.cc
+  kv/delete_batch.cc kv/delete_output.cc kv/writes.cc
   trace/logs.cc trace/merged_logs.cc trace/trace.cc
   verify/check.cc verify/digest.cc verify/report.cc verify/row_names.cc verify/verify.cc
   HEADERS <nlohmann/json.hpp> <quorate/client.h>)

@@ -28,6 +28,9 @@ struct WriteRequest {
   std::string command{};
   bool return_previous = false;
   std::uint64_t lease = 0;  // that is kept or revoked, which the reply does not name
+  // Execute(): the positions of the increments in each branch, which the reply does not mark.
+  std::vector<int> then_increments{};
+  std::vector<int> otherwise_increments{};
 };
 
 struct OpenSessionRequest {
@@ -64,6 +67,7 @@ struct ScanRequest {
 struct WatchRequest {
   Range range{};
   bool previous = false;
+  bool index_only = false;              // as in wire::WatchRequest
   std::unique_ptr<WatchState> state{};  // on the heap, to keep other calls small
 };
 

@@ -2,6 +2,7 @@
 #pragma once
 
 #include <chrono>
+#include <memory>
 #include <random>
 #include <string>
 #include <string_view>
@@ -14,7 +15,9 @@ namespace quorate::internal {
 
 // The functions that build calls are protected in the public API.
 struct Calls : AsyncLeaseCalls {
+  using AsyncCalls::core_;
   using AsyncCalls::MakeCompareAndSet;
+  using AsyncCalls::MakeDeleteRange;
   using AsyncCalls::MakeExecute;
   using AsyncCalls::MakeForEach;
   using AsyncCalls::MakeGet;
@@ -29,15 +32,8 @@ struct Calls : AsyncLeaseCalls {
   using AsyncLeaseCalls::MakeKeepLease;
 };
 
-// The next page of a scan. If its caller `can_resume` with a new scan, it leaves a silent node,
-// but not before `patience` has passed.
-inline CallPtr MakeLaterPage(Cursor cursor, const ScanOptions& options, bool can_resume,
-                             std::chrono::nanoseconds patience = {}) {
-  CallPtr call = Calls::MakeScanNext(cursor, options);
-  auto& request = std::get<ScanRequest>(call->request);
-  request.leaves_silent_node = can_resume && options.node == 0;
-  request.patience = patience;
-  return call;
+inline const std::shared_ptr<Core>& CoreOf(const AsyncCalls& client) {
+  return client.*&Calls::core_;
 }
 
 // A delay counts towards a call's timeout, so a delayed call gets a timeout of its own.

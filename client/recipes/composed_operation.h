@@ -1,9 +1,9 @@
 // client/recipes: operations that consist of several calls in sequence.
 //
-// Reading order: composed_operation.h, whole_range.cc (ForEach, ScanAll, DeleteAll), watch.cc,
-// mirror.cc, update.cc, lock_keys.h, lock_queue.h, lock.cc, lock_monitor.h, key_follower.h,
-// election.cc, lease_keeper.cc, snapshot.h, key_ranges.h, txn_attempt.h, transact.cc. blocking.h
-// runs an operation on the calling thread.
+// Reading order: composed_operation.h, whole_range.cc (ForEach, ScanAll), next_page.cc,
+// delete_all.cc, watch.cc, mirror.cc, update.cc, lock_keys.h, lock_queue.h, lock.cc,
+// lock_monitor.h, key_follower.h, election.cc, lease_keeper.cc, snapshot.h, key_ranges.h,
+// txn_attempt.h, transact.cc. blocking.h runs an operation on the calling thread.
 #pragma once
 
 #include <functional>

@@ -60,6 +60,7 @@ void DeleteKeys(const Exchange& exchange) {
         if (!done) return respond(ErrorReply(done.error()));
         Json json;
         json["deleted"] = done->deleted;
+        json["steps"] = done->steps;
         AddWriteReply(json, done->write);
         HttpReply reply = JsonReply(json);
         AddHeaders(reply, done->write);

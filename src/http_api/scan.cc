@@ -7,8 +7,9 @@
 #include <string>
 #include <utility>
 
+#include "client/recipes/next_page.h"
+#include "client/recipes/scan_progress.h"
 #include "client/types/errors.h"
-#include "src/format/scan_progress.h"
 #include "src/http_api/admission.h"
 #include "src/http_api/scan_lines.h"
 #include "src/memory/acquire.h"
@@ -54,7 +55,8 @@ class Scan : public std::enable_shared_from_this<Scan> {
         memory_(exchange.request.account),
         usage_(exchange.request.usage),
         lanes_(exchange.lanes),
-        progress_(exchange.parameters.range(), ScanOptionsOf(exchange)),
+        progress_(std::make_shared<internal::ScanProgress>(exchange.parameters.range(),
+                                                           ScanOptionsOf(exchange))),
         lines_(exchange.parameters),
         page_bytes_(exchange.parameters.count ? 0 : kLaterPageBytes) {}
   Scan(Scan&&) = delete;
@@ -93,7 +95,7 @@ class Scan : public std::enable_shared_from_this<Scan> {
   memory::Ticket wait_;
   const std::shared_ptr<ConnectionUsage> usage_;
   const Lanes& lanes_;
-  ScanProgress progress_;
+  const std::shared_ptr<internal::ScanProgress> progress_;
   ScanLines lines_;
   const std::size_t page_bytes_;
   Cursor cursor_;
@@ -105,16 +107,16 @@ class Scan : public std::enable_shared_from_this<Scan> {
 // The first page. Nothing has been sent yet, so the scan can still start again.
 
 void Scan::ReadFirstPage() {
-  ScanOptions options = progress_.options();
+  ScanOptions options = progress_->options();
   options.timeout = request_.TimeLeft();
-  scanner_->client.AsyncScan(progress_.range(), options,
+  scanner_->client.AsyncScan(progress_->range(), options,
                              std::bind_front(&Scan::OnFirstPage, shared_from_this()));
 }
 
 void Scan::OnFirstPage(Result<ScanPage> page) {
   if (!page) return respond_(ErrorReply(page.error()));
   cursor_ = page->next;
-  const std::uint64_t limit = progress_.options().limit;
+  const std::uint64_t limit = progress_->options().limit;
   const bool continues = cursor_ && (limit == 0 || page->items.size() < limit);
   if (continues && !scanners_->AdmitLongScan(*scanner_)) return AwaitPlace();
   const std::size_t bytes = EstimateLines(*page);
@@ -151,12 +153,10 @@ void Scan::RepeatWithMemory(std::size_t bytes) {
 
 void Scan::SendFirstPage() {
   ScanPage page = std::exchange(page_, {});
-  ScanProgress progress = progress_;
   ScanLines lines = lines_;
-  progress.Advance(page);
-  HttpChunk chunk = lines.Format(page, progress.count());
+  HttpChunk chunk = lines.Format(page, page.count);
   if (!request_.TryReserve(chunk.bytes)) return RepeatWithMemory(chunk.bytes.size());
-  progress_ = std::move(progress);
+  progress_->Advance(page);
   lines_ = lines;
   HttpReply reply{.content_type = kNdjson, .body = std::move(chunk.bytes)};
   AddHeaders(reply, respond_.Certify(page));
@@ -196,25 +196,20 @@ void Scan::AwaitMemory() {
 }
 
 void Scan::ReadLaterPage() {
-  scanner_->client.AsyncScanNext(
-      cursor_, progress_.options(), [this, self = shared_from_this()](Result<ScanPage> page) {
-        if (page || !progress_.Resume()) return OnLaterPage(std::move(page));
-        scanner_->client.AsyncScan(progress_.range(), progress_.options(),
-                                   std::bind_front(&Scan::OnLaterPage, self));
-      });
+  internal::AsyncNextPage(scanner_->client, progress_,
+                          std::bind_front(&Scan::OnLaterPage, shared_from_this()));
 }
 
 void Scan::OnLaterPage(Result<ScanPage> page) {
   if (!page) return Fail(page.error());
   cursor_ = page->next;
   page_ = *std::move(page);
-  progress_.Advance(page_);
   InTurn(&Scan::SendLaterPage);
 }
 
 void Scan::SendLaterPage() {
   ScanLines advanced = lines_;
-  HttpChunk chunk = advanced.Format(page_, progress_.count());
+  HttpChunk chunk = advanced.Format(page_, progress_->count());
   const std::size_t rest = chunk.bytes.size() - sent_bytes_;
   if (rest <= EstimateLines(page_) + kSliceBytes || memory_.TryReserve(rest)) {
     chunk.bytes.erase(0, std::exchange(sent_bytes_, 0));

@@ -278,7 +278,7 @@ class ThreeNodes(Programs):
         self.quorate("del r/1", NOT_FOUND)
         self.quorate("del r/2 --return-previous", prints="w")
         self.quorate("--json del r/3", fields=f"key found {PROOF}")
-        self.quorate("--json del --prefix r/ --step 1", fields="deleted resume " + PROOF)
+        self.quorate("--json del --prefix r/ --step 1", fields="deleted steps resume " + PROOF)
         self.quorate("put r/5 v")
         self.quorate("put r/6 v")
         self.quorate("del --from r/5 --to r/6", prints="1")

@@ -13,6 +13,7 @@
 #include "client/recipes/lock_keys.h"
 #include "src/format/base64.h"
 #include "src/format/input_limits.h"
+#include "tools/common/list_states.h"
 #include "tools/common/nodes.h"
 #include "tools/common/output.h"
 
@@ -46,13 +47,16 @@ ExitCode ForEachSessionRow(const Settings& settings, std::string document,
   Client client(settings.client_options());
   const Result<NodeReport> node = ChooseSessionNode(client, settings);
   if (!node) return Report(settings, Json(), node.error());
+  ListStates states;
   while (!document.empty()) {
     const Result<std::string> text = client.ReadDiagnostics(node->address, document);
     if (!text) return Report(settings, Json(), text.error());
     const Json page = Json::parse(*text);
     for (const Json& row : page.at("sessions")) visit(row);
+    states.Add({});
     document = page.value("next", "");
   }
+  states.PrintNote();
   return kExitOk;
 }
 

@@ -1,32 +1,38 @@
 #include "tools/common/page_reader.h"
 
-#include <boost/asio/use_future.hpp>
 #include <utility>
+
+#include "client/recipes/next_page.h"
 
 namespace quorate::tools {
 
-PageReader::PageReader(const Settings& settings, Range range, ScanOptions options)
+PageReader::PageReader(const Settings& settings, Range range, const ScanOptions& options)
     : settings_(settings),
       client_(settings.bulk_client()),
-      progress_(std::move(range), std::move(options)) {}
+      progress_(std::make_shared<internal::ScanProgress>(std::move(range), options)) {}
 
 Result<ScanPage> PageReader::Next() {
-  Result<ScanPage> page = Fetch();
+  Result<ScanPage> page = next_.valid() ? next_.get() : ReadFirstPage();
   if (!page) return page;
-  progress_.Advance(*page);
+  count_ = progress_->count();
   request_id_ = settings_.request_ids->Latest({}, 0);
-  if (page->next) {
-    next_ = client_.AsyncScanNext(page->next, progress_.options(), boost::asio::use_future);
-  }
+  if (page->next) Prefetch();
   return page;
 }
 
-Result<ScanPage> PageReader::Fetch() {
-  if (next_.valid()) {
-    Result<ScanPage> page = next_.get();
-    if (page || !progress_.Resume()) return page;
-  }
-  return client_.Scan(progress_.range(), progress_.options());
+Result<ScanPage> PageReader::ReadFirstPage() {
+  Result<ScanPage> page = client_.Scan(progress_->range(), progress_->options());
+  if (page) progress_->Advance(*page);
+  return page;
+}
+
+void PageReader::Prefetch() {
+  std::promise<Result<ScanPage>> promise;
+  next_ = promise.get_future();
+  internal::AsyncNextPage(client_, progress_,
+                          [promise = std::move(promise)](Result<ScanPage> page) mutable {
+                            promise.set_value(std::move(page));
+                          });
 }
 
 }  // namespace quorate::tools

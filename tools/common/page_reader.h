@@ -3,33 +3,36 @@
 
 #include <cstdint>
 #include <future>
+#include <memory>
 #include <string>
 
-#include "src/format/scan_progress.h"
+#include "client/recipes/scan_progress.h"
 #include "tools/common/settings.h"
 
 namespace quorate::tools {
 
-// A scan as of an index continues on another node if its node fails.
+// All pages are from one state, even if the scan continues on another node.
 class PageReader {
  public:
-  PageReader(const Settings& settings, Range range, ScanOptions options);
+  PageReader(const Settings& settings, Range range, const ScanOptions& options);
 
   Result<ScanPage> Next();
   // False if Next() has returned the last page or an error.
   bool more() const { return next_.valid(); }
   // The number of keys so far.
-  std::uint64_t count() const { return progress_.count(); }
+  std::uint64_t count() const { return count_; }
   // Of the page that Next() has returned. Empty without -v and --json.
   const std::string& request_id() const { return request_id_; }
 
  private:
-  Result<ScanPage> Fetch();
+  Result<ScanPage> ReadFirstPage();
+  void Prefetch();
 
   const Settings& settings_;
   BulkClient client_;
-  ScanProgress progress_;
+  const std::shared_ptr<internal::ScanProgress> progress_;  // in use while `next_` is pending
   std::future<Result<ScanPage>> next_;
+  std::uint64_t count_ = 0;
   std::string request_id_;
 };
 

@@ -14,9 +14,12 @@ struct DeletedBatch {
   std::vector<Item> previous{};
 };
 
-// Like Client::DeleteRange(), but also returns the records. It deletes only as many as fit in a
-// reply. With an idempotency key, the batch is the whole range.
-DeletedBatch DeleteAndReturnBatch(Client& client, const Range& range, std::uint32_t max_keys,
-                                  const WriteOptions& options);
+// Like Client::DeleteRange(), where 0 keys mean the default. With WriteOptions::return_previous, it
+// deletes only as many as fit in a reply, or with an idempotency key the whole range.
+DeletedBatch DeleteBatch(Client& client, const Range& range, std::uint32_t max_keys,
+                         WriteOptions options);
+
+// The batch is the whole range, unless that exceeds one range transaction.
+DeletedBatch DeleteWholeOrFirstBatch(Client& client, const Range& range, WriteOptions options);
 
 }  // namespace quorate::tools

@@ -48,16 +48,21 @@ ExitCode BrokenOff(const Settings& settings, const DeleteOutput& output, std::ui
 }
 
 ExitCode Finish(const Settings& settings, const DeleteOutput& output, std::uint64_t deleted,
-                bool return_previous, const WriteReply& last) {
+                std::uint64_t steps, bool return_previous, const WriteReply& last) {
   if (settings.json) {
     Json json;
     json["deleted"] = deleted;
+    json["steps"] = steps;
     json["resume"] = nullptr;
     AddWriteReply(json, last);
     AddRequestId(settings, json);
     output.PrintResult(json);
   } else if (!return_previous) {
     std::cout << deleted << '\n' << std::flush;
+  }
+  if (steps > 1 && !settings.json) {
+    PrintError("the range was deleted in " + Grouped(steps) +
+               " steps, so readers may have seen a part of it");
   }
   PrintWriteReply(settings, last);
   return deleted > 0 ? kExitOk : kExitNotFound;
@@ -76,9 +81,9 @@ void AddRangeOptions(Syntax command, Argument key, DeleteRangeArguments& argumen
   range.Option("--to", arguments.to, "End the range at this key (exclusive)")
       .Excludes(key)
       .NotInConfig();
-  range.Option("--step", arguments.step, "Delete this many keys per atomic batch")
+  range.Option("--step", arguments.step, "Delete the range in atomic steps of this many keys")
       .Between(1, 1000)
-      .ShowDefault();
+      .HiddenWhileEmpty();
   range
       .Flag("--yes", arguments.yes,
             "Confirm a range with no upper bound, or with an empty --prefix, --from or --to")
@@ -107,11 +112,12 @@ ExitCode DeleteRange(const Settings& settings, Interrupt& interrupt, const std::
   std::uint64_t deleted = 0;
   for (std::uint64_t number = 0;; ++number) {
     const WriteOptions write{
+        .return_previous = previous,
         .node = options.node,
         .idempotency_key = IdempotencyKeyOfStep(options.idempotency_key, number)};
-    const auto [step, items] =
-        previous ? DeleteAndReturnBatch(client, left, arguments.step, write)
-                 : DeletedBatch{.reply = client.DeleteRange(left, arguments.step, write)};
+    const auto [step, items] = number == 0 && arguments.step == 0
+                                   ? DeleteWholeOrFirstBatch(client, left, write)
+                                   : DeleteBatch(client, left, arguments.step, write);
     if (!step) {
       progress.Clear();
       RescueItems("these keys may have been deleted, and had these values just before", items);
@@ -122,7 +128,7 @@ ExitCode DeleteRange(const Settings& settings, Interrupt& interrupt, const std::
     if (step->resume.empty()) {
       progress.Clear();
       if (deleted == 0) WarnOfWildcard(settings, arguments.prefix.value_or(""));
-      return Finish(settings, output, deleted, previous, step->write);
+      return Finish(settings, output, deleted, number + 1, previous, step->write);
     }
     left.first = step->resume;
     if (!shares_terminal) progress.Update(deleted, 0);

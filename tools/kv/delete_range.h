@@ -1,4 +1,4 @@
-// Deleting a range of keys in bounded steps.
+// Deleting a range of keys, at one index or in bounded steps.
 #pragma once
 
 #include <cstdint>
@@ -13,7 +13,7 @@ struct DeleteRangeArguments {
   std::optional<std::string> prefix;
   std::optional<std::string> from;
   std::optional<std::string> to;
-  std::uint32_t step = 500;
+  std::uint32_t step = 0;  // 0 if it was not given
   bool yes = false;
 
   bool asked() const { return prefix || from || to; }

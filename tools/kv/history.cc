@@ -3,12 +3,14 @@
 
 #include <unistd.h>
 
+#include <algorithm>
 #include <iostream>
 #include <memory>
 #include <optional>
 #include <string>
 #include <vector>
 
+#include "client/types/errors.h"
 #include "src/format/arguments.h"
 #include "src/format/input_limits.h"
 #include "tools/common/read_arguments.h"
@@ -206,20 +208,42 @@ void PrintKeyVersion(const Settings& settings, const std::string& key, const Key
   std::cout << '\n';
 }
 
+// Returns the versions that follow `query.after` in the state of the page `first`. Versions never
+// change, so a later state has them unless they have been compacted.
+Result<HistoryPage> ListLaterVersions(Client& client, const VersionQuery& query,
+                                      const HistoryPage& first, ReadOptions options) {
+  options.Level(AtLeast(first.position())).Sla({});
+  Result<HistoryPage> page = client.ListVersions(query, options);
+  if (!page) return page;
+  const std::uint64_t floor = page->status.floor;
+  if (floor > std::max(first.status.floor, query.after)) {
+    return tl::make_unexpected(internal::MakeError(
+        ErrorCode::kCompacted, ErrorClass::kFinal,
+        "the history was compacted while it was listed, so the output is incomplete: list it again",
+        floor, query.after));
+  }
+  const auto is_later = [&first](const KeyVersion& version) {
+    return version.revision > first.position().index;
+  };
+  if (std::erase_if(page->versions, is_later) > 0) page->more = false;
+  return page;
+}
+
 ExitCode ShowKeyVersions(const Settings& settings, const HistoryArguments& arguments) {
   Client client(settings.client_options());
   VersionQuery query{.key = arguments.key};
   if (arguments.position) query.after = ParseWatchFrom(*arguments.position)->index;
+  const ReadOptions options = arguments.read.options(settings);
+  const Result<HistoryPage> first = client.ListVersions(query, options);
   std::uint64_t shown = 0;
-  for (bool more = true; more && std::cout;) {
-    const Result<HistoryPage> page = client.ListVersions(query, arguments.read.options(settings));
+  for (auto page = first;; page = ListLaterVersions(client, query, *first, options)) {
     if (!page) return Report(settings, KeyJson(arguments.key), page.error());
-    more = page->more && !page->versions.empty();
     for (const KeyVersion& version : page->versions) {
       PrintKeyVersion(settings, arguments.key, version);
       query.after = version.revision;
       if (++shown == arguments.limit) return kExitOk;
     }
+    if (!page->more || page->versions.empty() || !std::cout) break;
   }
   if (shown > 0) return kExitOk;
   PrintError("key not found: history has no such versions");

@@ -10,6 +10,7 @@
 
 #include "src/format/arguments.h"
 #include "src/format/history.h"
+#include "tools/common/list_states.h"
 #include "tools/common/read_arguments.h"
 #include "tools/kv/writes.h"
 
@@ -112,12 +113,13 @@ void PrintLeaseLine(const LeaseInfo& lease) {
 }
 
 // Returns the last page, with the keys of all pages.
-Result<LeaseDetails> ReadLeaseWithKeys(Client& client, std::uint64_t id,
-                                       const ReadOptions& options) {
+Result<LeaseDetails> ReadLeaseWithKeys(Client& client, std::uint64_t id, const ReadOptions& options,
+                                       ListStates& states) {
   std::vector<std::string> keys;
   for (std::string after;;) {
     Result<LeaseDetails> page = client.ListLeaseKeys(id, after, options);
     if (!page) return page;
+    states.Add(page->position());
     keys.insert(keys.end(), page->keys.begin(), page->keys.end());
     after = page->next;
     if (!after.empty()) continue;
@@ -129,13 +131,15 @@ Result<LeaseDetails> ReadLeaseWithKeys(Client& client, std::uint64_t id,
 ExitCode ShowOneLease(const Settings& settings, Interrupt&, const LeaseArguments& arguments) {
   Client client(settings.client_options());
   const ReadOptions options = arguments.read.options(settings);
-  const Result<LeaseDetails> details = arguments.keys
-                                           ? ReadLeaseWithKeys(client, arguments.id, options)
-                                           : client.ReadLease(arguments.id, options);
+  ListStates states;
+  const Result<LeaseDetails> details =
+      arguments.keys ? ReadLeaseWithKeys(client, arguments.id, options, states)
+                     : client.ReadLease(arguments.id, options);
   if (!details) return Report(settings, LeaseIdJson(arguments.id), details.error());
   if (settings.json) {
     Json json = ToJson(details->lease);
     if (arguments.keys) json["keys"] = KeysToJson(details->keys);
+    if (states.count() > 1) json["states"] = states.count();
     AddReadReply(json, *details);
     PrintJsonReply(settings, std::move(json));
     return kExitOk;
@@ -145,16 +149,19 @@ ExitCode ShowOneLease(const Settings& settings, Interrupt&, const LeaseArguments
             << "\nremaining: " << FormatRemaining(lease) << '\n';
   if (!lease.owner.empty()) std::cout << "owner:     " << Escape(lease.owner) << '\n';
   for (const std::string& key : details->keys) std::cout << "key:       " << Escape(key) << '\n';
+  states.PrintNote();
   PrintReadReply(settings, *details);
   return kExitOk;
 }
 
 ExitCode ListAllLeases(const Settings& settings, Interrupt&, const LeaseArguments& arguments) {
   Client client(settings.client_options());
+  ListStates states;
   std::uint64_t after = 0;
   do {
     const Result<LeasePage> page = client.ListLeases(after, arguments.read.options(settings));
     if (!page) return Report(settings, Json(), page.error());
+    states.Add(page->position());
     for (const LeaseInfo& lease : page->leases) {
       if (settings.json) {
         PrintJsonReply(settings, ToJson(lease));
@@ -164,6 +171,7 @@ ExitCode ListAllLeases(const Settings& settings, Interrupt&, const LeaseArgument
     }
     after = page->next;
   } while (after != 0 && std::cout);
+  states.PrintNote();
   return kExitOk;
 }
 

@@ -506,9 +506,6 @@ class AsyncCalls {
     boost::asio::io_context* loop;
   };
 
-  class ForEachOperation;
-  class ScanAllOperation;
-  class DeleteAllOperation;
   class WatchOperation;
   class MirrorOperation;
 

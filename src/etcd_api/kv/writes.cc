@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/proto/limits.h"
+#include "client/recipes/delete_all.h"
 #include "src/etcd_api/kv/responses.h"
 #include "src/etcd_api/kv/selection.h"
 #include "src/etcd_api/kv/write_errors.h"
@@ -31,8 +32,8 @@ constexpr std::size_t kMaxSharedRepliesWithValues = 4;
 // Each step takes a revision. If one fails after others, the error reports an unknown outcome.
 void DeleteInSteps(const ExchangePtr& exchange, const pb::DeleteRangeRequest& request) {
   const KeyOrRange keys = Select(*exchange->keys, request.key(), request.range_end());
-  exchange->client().AsyncDeleteAll(
-      Range{keys.first, keys.last.value_or(BoundAfter(keys.first))},
+  internal::AsyncDeleteInSteps(
+      exchange->client(), Range{keys.first, keys.last.value_or(BoundAfter(keys.first))},
       exchange->options<WriteOptions>(), [exchange](const Result<DeleteRangeReply>& reply) {
         if (!reply) return exchange->Fail(reply.error());
         pb::DeleteRangeResponse response;
@@ -50,6 +51,14 @@ std::size_t RecordBytesOf(const std::vector<RangeResult>& results) {
     bytes += RecordBytesOf(result.results);
   }
   return bytes;
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): the validation of the request limits the depth
+bool ResultsHaveVersions(const std::vector<RangeResult>& results) {
+  for (const RangeResult& result : results) {
+    if (!HaveVersions(result.items) || !ResultsHaveVersions(result.results)) return false;
+  }
+  return true;
 }
 
 // NOLINTNEXTLINE(misc-no-recursion): the validation of the request limits the depth
@@ -185,9 +194,11 @@ void WritingTxn::OnExecuted(RangeTransactionReply reply) {
   view_->proof.certificate = reply.write.certificate;
   view_->proof.token = reply.write.token;
   if (defer_ == Defer::kEverything) view_->kept_view = reply.write.revision;
-  // A call that has reserved nothing has no limit. Records without room are then read again.
+  // A call that has reserved nothing has no limit. Records without room are then read again. So are
+  // records without versions, which fails with the right error.
   const std::size_t bytes = RecordBytesOf(reply.results);
-  const bool fits = bytes <= max_result_bytes_ || exchange_->TryReserve(bytes);
+  const bool fits = ResultsHaveVersions(reply.results) &&
+                    (bytes <= max_result_bytes_ || exchange_->TryReserve(bytes));
   if (fits) view_->write_results = exchange_->permit.reservation().Split(bytes);
   outcome_ = std::make_unique<TxnOutcome>(request_, *exchange_->keys,
                                           fits ? defer_ : Defer::kEverything, std::move(reply));

@@ -107,7 +107,8 @@ class WatchHandler::ChangesLookup final : public Lookup {
   }
 
   bool IsAllowed(const storage::AccessPolicy& access, const std::string& user) const override {
-    return access.Allows(user, storage::Permission::kWatch, watch_.first, watch_.last);
+    using enum storage::Permission;
+    return access.Allows(user, watch_.index_only ? kRead : kWatch, watch_.first, watch_.last);
   }
 
   std::size_t DiskCost() const override { return kHistoryPageCost; }
@@ -217,7 +218,16 @@ class WatchHandler::ChangesLookup final : public Lookup {
     handler_.Hold(TakeWatch(request));
   }
 
+  // The user may read the current keys, but not the changes.
+  void ReduceToFirstIndex() {
+    const raft::Index index = page_.changes(0).index();
+    page_.Clear();
+    page_.add_changes()->set_index(index);
+    progress_ = {.next = index};
+  }
+
   void SendPage(const Request& request, const Read& read, ReadExecutor& reads) {
+    if (watch_.index_only && page_.changes_size() > 0) ReduceToFirstIndex();
     wire::ReplyHeader& header = reads.NewCertifiedHeader(request, read, *this);
     wire::Certificate& certificate = *header.mutable_certificate();
     // The client adds its round-trip time minus waited_us to the age. A leader's confirmation is as
@@ -288,6 +298,7 @@ void WatchHandler::Handle(const wire::Frame& frame, Request request) {
                      watch_request.skip_position()};
   }
   watch.allow_split = watch_request.allow_split();
+  watch.index_only = watch_request.index_only();
   watch.answer_at = watch_request.answer_at();
   watch.request = std::move(request);
   ChargeWatch(watch);

@@ -39,6 +39,7 @@ struct Watch {
   ScopedCount client_count{};                        // counts in Client::watches
   std::optional<storage::SkippedChanges> partial{};  // as in storage::WatchedRange
   bool allow_split = false;                          // likewise
+  bool index_only = false;                           // as in wire::WatchRequest
   raft::Index answer_at = 0;  // if not 0, it is also answered once this index is applied
 };
 

@@ -126,7 +126,7 @@ TEST_F(WritePatterns, TransactReadsSeveralPagesAndKeepsTheExpiry) {
 TEST_F(WritePatterns, RetryDeleteAll) {
   const Contents later = Fill("z/");
   WithEachFault([&](const std::string& prefix) {
-    Fill(prefix, 1001);  // two steps
+    Fill(prefix, 1001);  // more than one DeleteRange() takes
     const Range range = Range::Prefix(prefix);
     RetryUntilFinal([&](auto timeout) { return client.DeleteAll(range, {timeout}); }).value();
     EXPECT_TRUE(Stored(range).empty());
@@ -246,7 +246,7 @@ TEST_F(WritePatterns, DeleteNamedRanges) {
   WithEachFault([&](const std::string& /*name*/) {
     Contents kept = Fill("y/");
     kept.erase("y/1");
-    Fill("z/", 1001);  // two steps
+    Fill("z/", 1001);  // more than one DeleteRange() takes
     for (const Range& range : {Range::Key("y/1"), Range::From("z/")}) {
       RetryUntilFinal([&](auto timeout) { return client.DeleteAll(range, {timeout}); }).value();
     }

@@ -344,16 +344,16 @@ TEST_F(Cli, TransactionsThatMakeNoSenseOrAreTooLargeAre2) {
   EXPECT_NE(bad.err.find("line 2"), std::string::npos) << bad.err;
   std::ofstream many(Path("many"));
   many << "then\n";
-  for (int i = 0; i < 129; ++i) many << "get k" << i << "\n";
+  for (int i = 0; i < 4097; ++i) many << "get k" << i << "\n";
   many.close();
   const Output parts = Run(node.address(), "txn " + Path("many"));
   EXPECT_EQ(parts.code, 2);
-  EXPECT_NE(parts.err.find("128"), std::string::npos) << parts.err;
-  std::ofstream(Path("large")) << "then\nput a " << std::string(600'000, 'x') << "\nput b "
-                               << std::string(600'000, 'x') << "\n";
+  EXPECT_NE(parts.err.find("4096"), std::string::npos) << parts.err;
+  std::ofstream(Path("large")) << "then\nput a " << std::string(800'000, 'x') << "\nput b "
+                               << std::string(800'000, 'x') << "\n";
   const Output large = Run(node.address(), "txn " + Path("large"));
   EXPECT_EQ(large.code, 2);
-  EXPECT_NE(large.err.find("1048576"), std::string::npos) << large.err;
+  EXPECT_NE(large.err.find("1572864"), std::string::npos) << large.err;
   EXPECT_EQ(Run(node.address(), "txn /no/such/file").code, 2);
   EXPECT_EQ(canned.requests, 0) << "none of these may reach a node";
 }
@@ -391,7 +391,7 @@ TEST_F(Cli, ARangeIsDeletedInStepsAndEverythingOnlyWithYes) {
   EXPECT_EQ(Run(node.address(), "del k --prefix p/").code, 2);
   EXPECT_EQ(Run(node.address(), "del --prefix p/ --step 1001").code, 2);
   EXPECT_EQ(steps, 0);
-  EXPECT_EQ(Run(node.address(), "del --prefix '' --yes").code, 0);
+  EXPECT_EQ(Run(node.address(), "del --prefix '' --yes --step 10").code, 0);
 }
 
 // Locks.

@@ -7,7 +7,6 @@
 
 #include "client/proto/limits.h"
 #include "src/format/input_limits.h"
-#include "src/format/scan_progress.h"
 #include "tools/kv/transaction_text.h"
 #include "tools/verify/row_names.h"
 
@@ -20,7 +19,6 @@ using namespace std::string_literals;
 static_assert(input_limits::kMaxKeyBytes == wire::kMaxKeyBytes);
 static_assert(input_limits::kMaxPutBytes == wire::kMaxValueBytes);
 static_assert(input_limits::kMaxTransactionDepth == wire::kMaxRangeTransactionDepth);
-static_assert(input_limits::kMaxTransactionParts == wire::kMaxTransactionParts);
 static_assert(input_limits::kMaxRangeTransactionParts == wire::kMaxRangeTransactionParts);
 static_assert(input_limits::kMaxSecretBytes == wire::kMaxSecretBytes);
 static_assert(input_limits::kMinLeaseTtl == microseconds(wire::kMinLeaseTtlUs));
@@ -37,17 +35,17 @@ TEST(RangeText, QuotedOptionNamesAndOtherDashedWordsAreData) {
       "then\n del '--prefix'\n get --counts\n put --a '--keep-value'\n put --b --c 5s\n put txn "
       "end\n");
   ASSERT_TRUE(parsed) << parsed.error().detail;
-  const auto& plain = std::get<Transaction>(*parsed);
-  EXPECT_EQ(plain.when.at(1).key, "--from");
-  EXPECT_EQ(plain.then.at(0).key, "--prefix");
-  EXPECT_EQ(plain.then.at(2).value, "--keep-value");
+  EXPECT_EQ(parsed->when.at(1).keys.first, "--from");
+  EXPECT_EQ(std::get<RangeDelete>(parsed->then.at(0)).keys.first, "--prefix");
+  EXPECT_EQ(std::get<RangePut>(parsed->then.at(2)).value, "--keep-value");
+  EXPECT_FALSE(parsed->is_explicit_range);
 }
 
 TEST(RangeText, AQuotedWordIsNeverAnOption) {
   const auto parsed =
       ParseTransaction("then\n del '--prefix' --return-previous\n get --prefix \"--x\"");
   ASSERT_TRUE(parsed) << parsed.error().detail;
-  const auto& range = std::get<RangeTransaction>(*parsed);
+  const RangeTransaction& range = *parsed;
   EXPECT_FALSE(std::get<RangeDelete>(range.then.at(0)).keys.last);
   EXPECT_EQ(std::get<RangeRead>(range.then.at(1)).keys.first, "--x");
 }
@@ -55,7 +53,7 @@ TEST(RangeText, AQuotedWordIsNeverAnOption) {
 TEST(RangeText, PlainLinesKeepTheirMeaningBesideARange) {
   const auto parsed = ParseTransaction("if\n value k != x\nthen\n get --prefix a\n incr k 3");
   ASSERT_TRUE(parsed) << parsed.error().detail;
-  const auto& range = std::get<RangeTransaction>(*parsed);
+  const RangeTransaction& range = *parsed;
   EXPECT_TRUE(range.when.at(0).or_absent);
   EXPECT_EQ(std::get<RangePut>(range.then.at(1)).by, 3);
 }
@@ -83,25 +81,6 @@ TEST(RangeText, ErrorsNameTheLineAndTheProblem) {
     ASSERT_FALSE(parsed) << text;
     EXPECT_NE(parsed.error().detail.find(problem), std::string::npos) << parsed.error().detail;
   }
-}
-
-TEST(ScanProgress, OnlyAScanAsOfAnIndexResumes) {
-  ScanPage page;
-  page.items = {{.key = "a1"}, {.key = "a2"}};
-  page.count = 2;
-  ScanProgress past(Range::Prefix("a"), {.level = AsOf(7), .limit = 5});
-  past.Advance(page);
-  ASSERT_TRUE(past.Resume());
-  EXPECT_EQ(past.range().first, "a2\0"s);
-  EXPECT_EQ(past.options().limit, 3U);
-  EXPECT_FALSE(past.Resume() && past.Resume() && past.Resume()) << "without progress";
-  EXPECT_FALSE(ScanProgress(Range::All(), {}).Resume());
-
-  page.items.clear();
-  ScanProgress count(Range::All(), {.level = AsOf(7), .count_only = true});
-  count.Advance(page);
-  ASSERT_TRUE(count.Resume());
-  EXPECT_EQ(count.count(), 0U);
 }
 
 TEST(RowNames, DecodeNumbersAndKeys) {

@@ -99,7 +99,7 @@ ERRORS = {
     ),
     "CURSOR_EXPIRED": (
         FINAL,
-        "The node no longer holds the view of a scan.",
+        "No node can read the state of the scan any more.",
         "Start a new scan after the last key received.",
     ),
     "TOO_MANY": (

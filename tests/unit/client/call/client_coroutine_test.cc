@@ -122,9 +122,10 @@ awaitable<void> OfSeveralCalls(Client& client) {
 TEST(ClientCoroutine, CallsOfSeveralOthersAreLikeAnyOther) {
   const FakeNode node(
       {}, [store = KeyValueScript(1)](FakeSession& session, const FakeRequest& request) {
-        if (request.type == wire::FrameType::kWrite && request.command().has_opening()) {
+        if (request.type == wire::FrameType::kWrite && request.command().has_range_transaction()) {
           wire::WriteResult acquired;
           acquired.mutable_range_transaction()->set_succeeded(true);
+          if (!request.command().has_opening()) acquired.mutable_range_transaction()->add_results();
           wire::ReplyHeader header = Success(1, 99);
           header.set_mod_index(99);
           return session.Reply(request, header, acquired.SerializeAsString());

@@ -97,7 +97,7 @@ TEST_F(ExpiringScans, ScanAllContinuesAfterTheLastKey) {
 TEST_F(ExpiringScans, ForEachStaysInOneState) {
   std::string keys;
   const auto add = [&](const Item& item) { return keys += item.key, true; };
-  EXPECT_EQ(client.ForEach(Range::All(), add, {.level = AsOf(5), .limit = 3}).value().states, 1U);
+  EXPECT_EQ(client.ForEach(Range::All(), add, {.level = AsOf(5), .limit = 3}).value().count, 3U);
   EXPECT_EQ(keys, "abc");
 }
 

@@ -56,9 +56,11 @@ Script StuckAt(std::uint64_t node, std::uint64_t index) {
 }
 
 // A page with one key. The scan ends unless `cursor` is set.
-Script Page(std::uint64_t node, const std::string& key, std::uint64_t cursor = 0) {
+Script Page(std::uint64_t node, const std::string& key, std::uint64_t cursor = 0,
+            std::uint64_t version = 0) {
   wire::ScanPage page;
   page.add_items()->set_key(key);
+  page.mutable_items(0)->set_version(version);
   page.set_count(1);
   page.set_cursor(cursor);
   return [node, body = page.SerializeAsString()](FakeSession& session, const FakeRequest& request) {
@@ -324,20 +326,20 @@ TEST_F(TwoNodes, TheLosersCursorIsClosed) {
   EXPECT_TRUE(Eventually([&] { return noted_ == 77; }));
 }
 
-TEST_F(TwoNodes, WholeScansLeaveANodeThatFallsSilentBetweenTwoPages) {
+TEST_F(TwoNodes, ScansWithHistoryLeaveANodeThatFallsSilentBetweenTwoPages) {
   const auto pause_after_one_page = [&] {
     second_.SetScript(Alive(Page(2, "b")));
     first_.SetScript([](FakeSession& session, const FakeRequest& request) {
       const bool is_first = request.type == wire::FrameType::kScan && request.scan().cursor() == 0;
-      if (is_first) Page(1, "a", 77)(session, request);
+      if (is_first) Page(1, "a", 77, /*version=*/1)(session, request);
     });
   };
   pause_after_one_page();
   const testing::Stopwatch watch;
   Client client(ClientOptions().RaceReads(false));
   const ScanPage all = client.ScanAll(Range::All(), {.level = kEventual}).value();
-  ASSERT_EQ(all.items.size(), 1U);  // It has started again, so that it reads one state.
-  EXPECT_EQ(all.items[0].key, "b");
+  ASSERT_EQ(all.items.size(), 2U);
+  EXPECT_EQ(all.items[1].key, "b");
   Client other(ClientOptions().RaceReads(false));
   const auto each = [](Item& /*item*/) { return true; };
   EXPECT_EQ(other.ForEach(Range::All(), each, {.level = kEventual}).value().count, 2U);
@@ -347,16 +349,31 @@ TEST_F(TwoNodes, WholeScansLeaveANodeThatFallsSilentBetweenTwoPages) {
   EXPECT_EQ(pinned.ScanAll(Range::All(), options).error().code, ErrorCode::kDeadline);
 }
 
+// The range may change meanwhile, and then only that node can complete the scan.
+TEST_F(TwoNodes, AForEachWithoutHistoryWaitsForASilentNode) {
+  second_.SetScript(Alive(Page(2, "c")));
+  first_.SetScript([](FakeSession& session, const FakeRequest& request) {
+    if (request.type != wire::FrameType::kScan) return;
+    const bool is_first = request.scan().cursor() == 0;
+    (is_first ? Page(1, "a", 77) : Delayed(1500ms, Page(1, "b")))(session, request);
+  });
+  Client client(ClientOptions().RaceReads(false));
+  std::string keys;
+  const auto add = [&](const Item& item) { return keys += item.key, true; };
+  EXPECT_TRUE(client.ForEach(Range::All(), add, {.level = kEventual, .timeout = 60s}));
+  EXPECT_EQ(keys, "ab");
+}
+
 TEST_F(TwoNodes, AScanThatHasLeftItsNodeClosesItsCursorThere) {
   second_.SetScript(Alive(Page(2, "b")));
   first_.SetScript([&](FakeSession& session, const FakeRequest& request) {
     if (request.type != wire::FrameType::kScan) return;
     const wire::ScanRequest scan = request.scan();
     if (scan.close()) return noted_.store(scan.cursor());
-    (scan.cursor() == 0 ? Page(1, "a", 77) : Delayed(1500ms, Page(1, "b", 78)))(session, request);
+    (scan.cursor() == 0 ? Page(1, "a", 77) : Delayed(1500ms, Page(1, "c", 78)))(session, request);
   });
   Client client(ClientOptions().RaceReads(false));
-  EXPECT_EQ(client.ScanAll(Range::All(), {.level = kEventual}).value().certificate.node, 2U);
+  EXPECT_EQ(client.ScanAll(Range::All(), {.level = kEventual}).value().items.back().key, "b");
   EXPECT_TRUE(Eventually([&] { return noted_ == 78; }));
 }
 
@@ -373,11 +390,11 @@ TEST_F(TwoNodes, ALongScanAllOutlastsAShorterSilence) {
       }
     });
     Client client(ClientOptions().RaceReads(false));
-    return client.ScanAll(Range::All(), {.level = kEventual}).value().certificate.node;
+    return client.ScanAll(Range::All(), {.level = kEventual}).value().items.back().key;
   };
-  EXPECT_EQ(scan_with_second_page(Delayed(1s, Page(1, "b"))), 1U);
+  EXPECT_EQ(scan_with_second_page(Delayed(1s, Page(1, "c"))), "c");
   const testing::Stopwatch watch;
-  EXPECT_EQ(scan_with_second_page(Silence), 2U);
+  EXPECT_EQ(scan_with_second_page(Silence), "b");
   EXPECT_LT(watch.elapsed(), UpperLimit(4100ms));
 }
 

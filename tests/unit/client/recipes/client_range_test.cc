@@ -35,6 +35,7 @@ class Store {
         --lost_cursors_;
         return session.Refuse(request, wire::CURSOR_EXPIRED);
       }
+      if (scan.freshness().has_as_of()) return session.Refuse(request, wire::INVALID);
       const std::string first =
           scan.cursor() != 0 ? std::string(1, char(scan.cursor())) : scan.first();
       wire::ScanPage page;
@@ -52,8 +53,9 @@ class Store {
   }
 
  private:
-  // Two steps of 1,000 keys, then one of 7.
+  // No transaction, but two steps of 1,000 keys, then one of 7.
   void Delete(FakeSession& session, const FakeRequest& request) {
+    if (request.command().has_range_transaction()) return session.Refuse(request, wire::TOO_LARGE);
     const std::string first = request.command().delete_range().first();
     wire::WriteResult result;
     result.set_deleted(first == "c" ? 7 : 1000);
@@ -94,37 +96,19 @@ TEST(ClientRange, ForEachGivesEveryItemOnce) {
   ASSERT_TRUE(all.summary) << all.summary.error().detail;
   EXPECT_EQ(all.keys, "abcdefghij");
   EXPECT_EQ(all.summary->count, 10u);
-  EXPECT_EQ(all.summary->states, 1u);
 }
 
 TEST(ClientRange, ForEachGoesOnBehindTheLastItemWhenACursorIsLost) {
   const Given all = ForEach(2);
   ASSERT_TRUE(all.summary) << all.summary.error().detail;
   EXPECT_EQ(all.keys, "abcdefghij");
-  EXPECT_EQ(all.summary->states, 3u);
+  EXPECT_EQ(all.summary->count, 10u);
 }
 
 TEST(ClientRange, ForEachEndsWhenItIsEnough) {
   const Given some = ForEach(0, 'd');
   EXPECT_EQ(some.keys, "abcd");
   EXPECT_EQ(some.summary->count, 4u);
-}
-
-TEST(ClientRange, ScanAllBeginsAnewWhenACursorIsLostAtMostTwice) {
-  for (int lost = 0; lost < 4; ++lost) {
-    Store store(lost);
-    const FakeNode node({}, store.Script());
-    Client client(At({node.address()}));
-    const auto all = client.ScanAll(Range::All());
-    ASSERT_EQ(all.has_value(), lost < 3);
-    if (!all) {
-      EXPECT_EQ(all.error().code, ErrorCode::kCursorExpired);
-      continue;
-    }
-    EXPECT_EQ(Keys(all->items), "abcdefghij");
-    EXPECT_EQ(all->count, 10u);
-    EXPECT_FALSE(all->next);
-  }
 }
 
 TEST(ClientRange, DeleteAllTakesAllSteps) {
@@ -134,6 +118,7 @@ TEST(ClientRange, DeleteAllTakesAllSteps) {
   const auto gone = client.DeleteAll(Range::All());
   ASSERT_TRUE(gone) << gone.error().detail;
   EXPECT_EQ(gone->deleted, 2007u);
+  EXPECT_EQ(gone->steps, 3u);
   EXPECT_TRUE(gone->resume.empty());
 }
 
@@ -149,7 +134,7 @@ TEST(ClientRange, EachGoesWithoutWaitingToo) {
   const auto summary = client.AsyncForEach(Range::All(), each, use_future).get();
   ASSERT_TRUE(summary) << summary.error().detail;
   EXPECT_EQ(keys, "abcdefgh");
-  EXPECT_EQ(summary->states, 3u);
+  EXPECT_EQ(summary->count, 8u);
   const auto all = client.AsyncScanAll(Range::All(), ScanOptions().PageItems(3), use_future).get();
   ASSERT_TRUE(all) << all.error().detail;
   EXPECT_EQ(Keys(all->items), "abcdefghij");
