@@ -19,6 +19,9 @@ void HandleTxn(const ExchangePtr& exchange, const ListsPtr& lists, pb::TxnReques
   if (const auto valid = Validate(request, exchange->node.max_txn_operations); !valid) {
     return exchange->Fail(valid.error());
   }
+  if (const auto valid = ValidateNoDuplicateKey(request, *exchange->keys); !valid) {
+    return exchange->Fail(valid.error());
+  }
   if (HasWrites(request.success()) || HasWrites(request.failure())) {
     HandleWritingTxn(exchange, lists, request);
   } else {

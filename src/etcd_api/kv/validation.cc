@@ -6,7 +6,10 @@
 #include <string_view>
 #include <utility>
 
+#include "client/proto/duplicate_keys.h"
 #include "client/proto/limits.h"
+#include "client/proto/wire.pb.h"
+#include "src/etcd_api/kv/selection.h"
 
 namespace quorate::etcd_api::kv {
 namespace {
@@ -67,6 +70,36 @@ Validation<Status> ValidateTxn(const pb::TxnRequest& request, int max_length, st
   return {};
 }
 
+bool IsWriteOrNested(const pb::RequestOp& operation) {
+  return !operation.has_request_range();
+}
+
+bool MayWriteTwice(const Operations& branch) {
+  return std::ranges::count_if(branch, IsWriteOrNested) > 1 ||
+         std::ranges::any_of(branch, &pb::RequestOp::has_request_txn);
+}
+
+// Copies the keys of the puts and deletes, and the nesting.
+// NOLINTNEXTLINE(misc-no-recursion): ValidateTxn() limits the depth
+void CopyWrittenKeys(const Operations& branch, const KeySpace& keys,
+                     google::protobuf::RepeatedPtrField<wire::RangeOperation>& out) {
+  for (const pb::RequestOp& operation : branch) {
+    if (operation.has_request_put()) {
+      out.Add()->mutable_put()->set_key(keys.ToNative(operation.request_put().key()));
+    } else if (operation.has_request_delete_range()) {
+      const pb::DeleteRangeRequest& deletion = operation.request_delete_range();
+      KeyOrRange selected = Select(keys, deletion.key(), deletion.range_end());
+      wire::KeyRange& range = *out.Add()->mutable_delete_()->mutable_range();
+      range.set_first(std::move(selected.first));
+      if (selected.last) range.set_last(*std::move(selected.last));
+    } else if (operation.has_request_txn()) {
+      wire::RangeTransaction& nested = *out.Add()->mutable_transaction();
+      CopyWrittenKeys(operation.request_txn().success(), keys, *nested.mutable_then());
+      CopyWrittenKeys(operation.request_txn().failure(), keys, *nested.mutable_otherwise());
+    }
+  }
+}
+
 }  // namespace
 
 // etcd 3.5 ignores an unknown sort order. It crashes on an unknown target, so that error is
@@ -91,6 +124,16 @@ Validation<Status> Validate(const pb::DeleteRangeRequest& request) {
 Validation<Status> Validate(const pb::TxnRequest& request, int max_operations) {
   std::size_t parts = 0;
   return ValidateTxn(request, max_operations, parts);
+}
+
+Validation<Status> ValidateNoDuplicateKey(const pb::TxnRequest& request, const KeySpace& keys) {
+  if (!MayWriteTwice(request.success()) && !MayWriteTwice(request.failure())) return {};
+  wire::RangeTransaction writes;
+  CopyWrittenKeys(request.success(), keys, *writes.mutable_then());
+  CopyWrittenKeys(request.failure(), keys, *writes.mutable_otherwise());
+  if (!wire::HasDuplicateKey(writes)) return {};
+  return Malformed("duplicate key given in txn request",
+                   "a branch cannot put a key twice, or both put and delete it");
 }
 
 bool HasWrites(const Operations& operations) {

@@ -95,10 +95,6 @@ void FailWrite(const ExchangePtr& exchange, const pb::TxnRequest& request, Form 
                const Error& error) {
   if (error.maybe_applied()) return exchange->Fail(error);
   if (VisitsTooMuch(error)) return exchange->Fail(TooMuchVisitedStatus(error));
-  if (error.cause == ErrorCause::kDuplicateKey) {
-    return exchange->Fail(
-        EtcdError(Code::kInvalidArgument, "duplicate key given in txn request", error.detail));
-  }
   if (error.code == ErrorCode::kCompacted || error.code == ErrorCode::kFutureToken) {
     return FailAfterCheckingPuts(exchange, request, error);
   }

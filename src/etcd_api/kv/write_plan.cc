@@ -76,9 +76,9 @@ RangeTransaction ToNativeTxn(const pb::TxnRequest& request, const KeySpace& keys
   return native;
 }
 
-// Returns the parts of `rest` as they were after `writes`, which are sorted by their first keys. A
-// transaction never changes a key twice, so a written key is as of `revision`, a deleted range is
-// empty, and all other keys are as of the revision before.
+// Returns the parts of `rest` as they were after `writes`, which are sorted by their first keys.
+// After ValidateNoDuplicateKey(), no key changes twice. So a written key is as of `revision`, a
+// deleted range is empty, and all other keys are as of the revision before.
 std::vector<Part> SplitAtWrites(Range rest, std::span<const KeyOrRange* const> writes,
                                 std::uint64_t revision) {
   std::vector<Part> parts;
