@@ -6,6 +6,7 @@
 #include <variant>
 
 #include "client/call/commands.h"
+#include "client/call/plain_transaction.h"
 #include "client/common/situation.h"
 #include "client/core/explain.h"
 
@@ -62,6 +63,8 @@ void PrepareAttempt(Call& call, const Node& node, TimePoint now) {
   call.attempt.sent_at_boot_time = BootClock::now();
   WriteProgress& write = call.write;
   if (write.first_sent == BootTime{}) write.first_sent = call.attempt.sent_at_boot_time;
+  write.prefers_plain_form =
+      call.operation.has_plain_form && !node.ClusterSupports<kRewritesFeatureVersion>();
   if (write.seq != 0) {
     // A fresh SessionRef lets the cluster drop the results that were acknowledged in the meantime.
     std::string& command = std::get<WriteRequest>(call.request).command;

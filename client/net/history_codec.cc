@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/call/plain_transaction.h"
 #include "client/net/codec.h"
 #include "client/net/status_codec.h"
 
@@ -57,6 +58,7 @@ LeaseInfo ToLeaseInfo(const wire::LeasePage::Lease& from) {
 bool Codec::Take(const Call& call, const wire::Frame& frame, RangeTransactionReply& out) const {
   wire::WriteResult result;
   if (!Take(call, frame, out.write) || !ParseBody(frame, result)) return false;
+  if (!ConvertPlainResult(BodyOf(call.request), result)) return false;
   out.succeeded = result.range_transaction().succeeded();
   out.results = TakeRangeResults(*result.mutable_range_transaction());
   return true;

@@ -1,12 +1,14 @@
-// Encodes range transactions. The client checks only what it must in order to send one. The leader
-// checks all other rules, such as duplicate keys.
-#include "quorate/range_transaction.h"
+// Encodes all transactions, as range transactions. The client checks what it must in order to send
+// one, and the fields of a Change. The leader checks all other rules.
+#include "client/operations/range_transaction.h"
 
+#include <chrono>
 #include <cstddef>
 #include <optional>
 #include <string>
 #include <utility>
 #include <variant>
+#include <vector>
 
 #include "client/operations/make_call.h"
 #include "client/operations/writes.h"
@@ -131,7 +133,93 @@ void NoteAttachedKeys(const Session& session, const wire::RangeTransaction& tran
   }
 }
 
+CallPtr NewEncodedTransaction(const Operation& operation, const wire::Command& command,
+                              Validation<ErrorPtr> valid, const WriteOptions& o) {
+  const std::size_t bytes = command.range_transaction().ByteSizeLong();
+  if (valid && bytes > wire::kMaxRangeTransactionBytes) {
+    valid = TooLarge("a transaction", bytes, wire::kMaxRangeTransactionBytes);
+  }
+  if (o.session) NoteAttachedKeys(o.session, command.range_transaction());
+  return NewCommandWrite(operation, o, std::move(valid), command);
+}
+
+Validation<ErrorPtr> ValidateChange(const Change& change, bool with_session) {
+  if (change.attach && change.kind != Change::Kind::kPut) {
+    return Invalid("Change::attach applies only to Put");
+  }
+  if (change.attach && !with_session) {
+    return Invalid("Change::attach requires a session");
+  }
+  if (change.ttl != std::chrono::milliseconds(0) && change.kind != Change::Kind::kPut &&
+      change.kind != Change::Kind::kTouch) {
+    return Invalid("Change::ttl applies only to Put and Touch");
+  }
+  if (change.lease != 0 && (change.kind != Change::Kind::kPut || change.attach)) {
+    return Invalid("Change::lease applies only to a Put without `attach`");
+  }
+  if (auto valid = ValidateExpiry(change.ttl, change.lease); !valid) return valid;
+  return ValidateKey(change.key);
+}
+
+Validation<ErrorPtr> ValidateTransaction(const Transaction& transaction, bool with_session) {
+  constexpr std::size_t kMaxParts = wire::kMaxRangeTransactionParts;
+  const std::size_t parts =
+      transaction.when.size() + transaction.then.size() + transaction.otherwise.size();
+  if (parts > kMaxParts) {
+    return Rejected(MakeError(ErrorCode::kTooLarge, ErrorClass::kFinal,
+                              "a transaction of " + std::to_string(parts) +
+                                  " comparisons and operations is too large: at most " +
+                                  std::to_string(kMaxParts) + " are allowed",
+                              parts, kMaxParts));
+  }
+  for (const Compare& compare : transaction.when) {
+    if (auto valid = ValidateKey(compare.key); !valid) return valid;
+  }
+  for (const auto* branch : {&transaction.then, &transaction.otherwise}) {
+    for (const Change& change : *branch) {
+      if (auto valid = ValidateChange(change, with_session); !valid) return valid;
+    }
+  }
+  return {};
+}
+
+std::vector<int> PositionsOfIncrements(const std::vector<Change>& branch) {
+  std::vector<int> positions;
+  for (std::size_t at = 0; at < branch.size(); ++at) {
+    if (branch[at].kind == Change::Kind::kIncrement) positions.push_back(static_cast<int>(at));
+  }
+  return positions;
+}
+
 }  // namespace
+
+RangeTransaction ToRangeTransaction(const Transaction& transaction) {
+  return {.when = {transaction.when.begin(), transaction.when.end()},
+          .then = {transaction.then.begin(), transaction.then.end()},
+          .otherwise = {transaction.otherwise.begin(), transaction.otherwise.end()}};
+}
+
+CallPtr NewTransaction(const Operation& operation, const RangeTransaction& transaction,
+                       const WriteOptions& o) {
+  wire::Command command;
+  auto valid = FillRangeTransaction(*command.mutable_range_transaction(), transaction, 1);
+  return NewEncodedTransaction(operation, command, std::move(valid), o);
+}
+
+CallPtr NewBlindPuts(const std::vector<Change>& puts, const WriteOptions& o) {
+  wire::Command command;
+  wire::RangeTransaction& transaction = *command.mutable_range_transaction();
+  transaction.set_blind(true);
+  Validation<ErrorPtr> valid;
+  for (const Change& from : puts) {
+    if (valid) valid = ValidateExpiry(from.ttl);
+    wire::RangePut& put = *transaction.add_then()->mutable_put();
+    put.set_key(from.key);
+    put.set_value(from.value);
+    put.set_ttl_us(ToMicroseconds(from.ttl));
+  }
+  return NewEncodedTransaction(kExecute, command, std::move(valid), o);
+}
 
 std::optional<std::string> EncodeRangeTransaction(const RangeTransaction& transaction) {
   wire::Command command;
@@ -162,25 +250,30 @@ Change::operator RangeOperation() const {
   if (kind == Kind::kDelete) return RangeDelete{.keys = key};
   if (kind == Kind::kGet) return RangeRead{.keys = key};
   return RangePut{.key = key,
-                  .value = value,
+                  .value = kind == Kind::kPut || kind == Kind::kAppend ? value : std::string(),
                   .lease = lease,
                   .ttl = ttl,
                   .kind = kind,
-                  .by = by,
+                  .by = kind == Kind::kIncrement ? by : 0,
                   .attach = attach};
+}
+
+internal::CallPtr AsyncCalls::MakeExecute(const Transaction& transaction, const WriteOptions& o) {
+  if (auto valid = internal::ValidateTransaction(transaction, bool(o.session)); !valid) {
+    return internal::NewCommandWrite(internal::kExecute, o, std::move(valid), wire::Command());
+  }
+  internal::CallPtr call =
+      internal::NewTransaction(internal::kExecute, internal::ToRangeTransaction(transaction), o);
+  if (auto* request = std::get_if<internal::WriteRequest>(&call->request)) {
+    request->then_increments = internal::PositionsOfIncrements(transaction.then);
+    request->otherwise_increments = internal::PositionsOfIncrements(transaction.otherwise);
+  }
+  return call;
 }
 
 internal::CallPtr AsyncHistoryCalls::MakeRangeTransaction(const RangeTransaction& transaction,
                                                           const WriteOptions& o) {
-  static constexpr internal::Operation kRangeTransaction{.name = "range_transaction"};
-  wire::Command command;
-  auto valid = internal::FillRangeTransaction(*command.mutable_range_transaction(), transaction, 1);
-  const std::size_t bytes = command.range_transaction().ByteSizeLong();
-  if (valid && bytes > wire::kMaxRangeTransactionBytes) {
-    valid = internal::TooLarge("a transaction", bytes, wire::kMaxRangeTransactionBytes);
-  }
-  if (o.session) internal::NoteAttachedKeys(o.session, command.range_transaction());
-  return internal::NewCommandWrite(kRangeTransaction, o, std::move(valid), command);
+  return internal::NewTransaction(internal::kExecuteRange, transaction, o);
 }
 
 }  // namespace quorate

@@ -9,7 +9,7 @@
 
 #include "client/call/commands.h"
 #include "client/operations/make_call.h"
-#include "client/operations/writes.h"
+#include "client/operations/range_transaction.h"
 #include "client/proto/wire.pb.h"
 #include "client/tls/password.h"
 #include "client/types/durations.h"

@@ -3,8 +3,6 @@
 
 #include <chrono>
 #include <cstdint>
-#include <optional>
-#include <string>
 #include <string_view>
 
 #include "client/operations/make_call.h"
@@ -31,8 +29,5 @@ CallPtr MakeReplaceKeepingTtl(std::string_view key, std::uint64_t revision, std:
 // `arguments` is the result of validating the operation's own arguments.
 CallPtr NewCommandWrite(const Operation& operation, const WriteOptions& o,
                         Validation<ErrorPtr> arguments, const wire::Command& command);
-
-// Returns nullopt if the transaction cannot be encoded. The leader checks its size.
-std::optional<std::string> EncodeRangeTransaction(const RangeTransaction& transaction);
 
 }  // namespace quorate::internal

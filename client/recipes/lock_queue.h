@@ -11,7 +11,7 @@
 // - The `last` key tells a new waiter its predecessor. It is attached to the session of the last
 //   waiter. When that waiter leaves, its predecessor sees that and writes the key again. An orderly
 //   departure covers this moment with a key that has a TTL.
-// - A newcomer whose session is already open sends a plain transaction, which tests that key.
+// - A newcomer whose session is already open tests only that key, which is cheaper than a range.
 #pragma once
 
 #include <cstdint>
@@ -27,7 +27,7 @@ namespace quorate::internal {
 
 // A condition that is true if no client waits for the lock.
 RangeCompare NoWaiters(std::string_view lock);
-// The same for a plain transaction. It is also true between the expiry of the last waiter's session
+// The same without a range. It is also true between the expiry of the last waiter's session
 // and the moment when its predecessor notices that.
 Compare NoLastWaiter(std::string_view lock);
 

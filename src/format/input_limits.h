@@ -9,9 +9,8 @@
 namespace quorate::input_limits {
 
 inline constexpr std::size_t kMaxKeyBytes = 4 << 10;
-inline constexpr std::size_t kMaxPutBytes = 1 << 20;  // a larger value needs a range transaction
+inline constexpr std::size_t kMaxPutBytes = 1 << 20;  // a larger value needs a transaction
 inline constexpr std::size_t kMaxTransactionDepth = 16;
-inline constexpr std::size_t kMaxTransactionParts = 128;
 inline constexpr std::size_t kMaxRangeTransactionParts = 4'096;
 inline constexpr std::size_t kMaxSecretBytes = 256;
 

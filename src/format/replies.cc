@@ -176,26 +176,6 @@ std::string_view NameOf(Change::Kind kind) {
   return "?";
 }
 
-void AddTransactionResults(Json& json, const Transaction& transaction,
-                           const TransactionReply& reply) {
-  const auto& changes = reply.succeeded ? transaction.then : transaction.otherwise;
-  json["succeeded"] = reply.succeeded;
-  json["results"] = Json::array();
-  for (std::size_t i = 0; i < std::min(changes.size(), reply.results.size()); ++i) {
-    const Change::Kind kind = changes[i].kind;
-    const ChangeResult& result = reply.results[i];
-    Json entry;
-    entry["operation"] = NameOf(kind);
-    AddBytes(entry, "key", changes[i].key);
-    entry["found"] = result.found;
-    if (kind == Change::Kind::kGet || kind == Change::Kind::kIncrement) {
-      AddBytes(entry, "value", result.value);
-    }
-    if (kind == Change::Kind::kGet) entry["index"] = result.revision;
-    json["results"].push_back(std::move(entry));
-  }
-}
-
 template void AddBytes(Json&, const std::string&, std::string_view);
 template void AddBytes(JsonLine&, const std::string&, std::string_view);
 template void AddTtl(Json&, const std::optional<std::chrono::milliseconds>&);

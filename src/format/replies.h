@@ -3,7 +3,7 @@
 //   replies.h        replies and errors of the client library
 //   changes.h        watch events
 //   history.h        history and leases
-//   transaction.h    the choice between the two kinds of transactions, and range results
+//   transaction.h    transactions
 //   status.h         node status
 //   arguments.h      TTLs, key ranges, revisions and lease ids
 //   input_limits.h   their limits
@@ -69,8 +69,5 @@ void AddPrevious(Object& json, const WriteReply& reply);
 Json ItemsToJson(const std::vector<std::string>& keys, const std::vector<Item>& found);
 // Returns the name used on the command line: put, del, incr, append, get or touch.
 std::string_view NameOf(Change::Kind kind);
-// Adds succeeded, and the results of the branch that was executed.
-void AddTransactionResults(Json& json, const Transaction& transaction,
-                           const TransactionReply& reply);
 
 }  // namespace quorate

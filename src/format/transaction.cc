@@ -3,41 +3,11 @@
 #include <algorithm>
 #include <string>
 #include <utility>
-
-#include "src/format/input_limits.h"
+#include <variant>
+#include <vector>
 
 namespace quorate {
 namespace {
-
-template <typename Part, typename Any>
-std::vector<Part> MoveAsRangeParts(std::vector<Any>& from) {
-  std::vector<Part> parts;
-  parts.reserve(from.size());
-  for (Any& any : from) {
-    parts.push_back(std::visit([](auto& part) -> Part { return std::move(part); }, any));
-  }
-  return parts;
-}
-
-template <typename Part, typename Any>
-std::vector<Part> MoveAsPlainParts(std::vector<Any>& from) {
-  std::vector<Part> parts;
-  parts.reserve(from.size());
-  for (Any& any : from) parts.push_back(std::get<Part>(std::move(any)));
-  return parts;
-}
-
-bool IsPlainCompare(const AnyCompare& any) {
-  return std::holds_alternative<Compare>(any);
-}
-
-bool IsPlainOperation(const AnyOperation& any) {
-  const auto* change = std::get_if<Change>(&any);
-  return change != nullptr &&
-         (change->kind != Change::Kind::kPut || change->value.size() <= input_limits::kMaxPutBytes);
-}
-
-// Results.
 
 Json RangeItemsToJson(const std::vector<Item>& items, bool keys_only) {
   Json array = Json::array();
@@ -67,7 +37,6 @@ Json ResultToJson(const RangeDelete& del, const RangeResult& result) {
   return json;
 }
 
-// The get of one key has the fields that it has in a Transaction.
 Json ResultToJson(const RangeRead& read, const RangeResult& result) {
   const bool found = read.count_only ? result.count > 0 : !result.items.empty();
   Json json = StartResult("get", read.keys, found);
@@ -107,32 +76,6 @@ void AddBranchResults(Json& json, const RangeTransaction& transaction, bool succ
 // NOLINTEND(misc-no-recursion)
 
 }  // namespace
-
-RangeTransaction ToRangeTransaction(TransactionParts parts) {
-  return {.when = MoveAsRangeParts<RangeCompare>(parts.when),
-          .then = MoveAsRangeParts<RangeOperation>(parts.then),
-          .otherwise = MoveAsRangeParts<RangeOperation>(parts.otherwise)};
-}
-
-AnyTransaction ChooseTransaction(TransactionParts parts, bool range) {
-  if (!range && std::ranges::all_of(parts.when, IsPlainCompare) &&
-      std::ranges::all_of(parts.then, IsPlainOperation) &&
-      std::ranges::all_of(parts.otherwise, IsPlainOperation)) {
-    return Transaction{.when = MoveAsPlainParts<Compare>(parts.when),
-                       .then = MoveAsPlainParts<Change>(parts.then),
-                       .otherwise = MoveAsPlainParts<Change>(parts.otherwise)};
-  }
-  return ToRangeTransaction(std::move(parts));
-}
-
-AnyOperation SimplestPut(RangePut put) {
-  if (put.return_previous || put.keep_value || put.keep_lease || put.keep_expiry) {
-    return RangeOperation(std::move(put));
-  }
-  Change change = Change::Put(std::move(put.key), std::move(put.value));
-  change.Ttl(put.ttl).Lease(put.lease);
-  return change;
-}
 
 Parsed<SortBy> ParseSortBy(std::string_view text) {
   if (text == "key") return SortBy::kKey;

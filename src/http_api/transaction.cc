@@ -15,14 +15,15 @@
 //   {"operation": "incr", "key": "stock", "by": -1}
 //
 // Bytes that are not UTF-8 are passed as "key_base64" and "value_base64". The operation txn has its
-// own "if", "then" and "else", and range_parts.h has the other parts of range transactions.
+// own "if", "then" and "else", and range_parts.h has the parts with ranges and options.
 #include "src/format/transaction.h"
 
+#include <algorithm>
 #include <optional>
 #include <utility>
-#include <variant>
 #include <vector>
 
+#include "client/tool_calls.h"
 #include "src/format/input_limits.h"
 #include "src/http_api/exchange.h"
 #include "src/http_api/parsing/json_body.h"
@@ -33,7 +34,7 @@ namespace {
 
 // Comparisons.
 
-Parsed<Compare> ParseCompare(const Input& object) {
+Parsed<Compare> ParseKeyCompare(const Input& object) {
   if (CountFields(object, {"value", "value_base64", "number", "index", "exists"}) != 1) {
     return ParseFailure("needs exactly one of value, value_base64, number, index and exists");
   }
@@ -62,10 +63,10 @@ Parsed<Compare> ParseCompare(const Input& object) {
   });
 }
 
-Parsed<AnyCompare> ParseAnyCompare(const Input& object) {
+Parsed<RangeCompare> ParseCompare(const Input& object) {
   const auto plain = ValidateFieldNames(
       object, {"key", "key_base64", "is", "value", "value_base64", "number", "index", "exists"});
-  if (plain) return ParseCompare(object);
+  if (plain) return ParseKeyCompare(object);
   return object.contains("number") ? ParseFailure(plain.error()) : ParseRangeCompare(object);
 }
 
@@ -80,6 +81,11 @@ std::optional<Change::Kind> KindIn(const Input& object) {
     if (*name == NameOf(kind)) return kind;
   }
   return std::nullopt;
+}
+
+Validation<> ValidateChangeFields(const Input& object) {
+  return ValidateFieldNames(
+      object, {"operation", "key", "key_base64", "value", "value_base64", "by", "ttl_ms"});
 }
 
 Parsed<Change> ParseChange(const Input& object) {
@@ -119,27 +125,28 @@ Parsed<Change> ParseChange(const Input& object) {
 }
 
 // NOLINTBEGIN(misc-no-recursion): ParseNested() limits the depth
-Parsed<TransactionParts> ParseSections(const Input& object, std::size_t depth);
+Parsed<RangeTransaction> ParseSections(const Input& object, std::size_t depth);
 
-Parsed<AnyOperation> ParseNested(const Input& object, std::size_t depth) {
+Parsed<RangeOperation> ParseNested(const Input& object, std::size_t depth) {
   if (const auto valid = ValidateFieldNames(object, {"operation", "if", "then", "else"}); !valid) {
     return ParseFailure(valid.error());
   }
   if (depth > input_limits::kMaxTransactionDepth) {
     return ParseFailure("exceeds the limit of " + std::to_string(depth - 1) + " nested levels");
   }
-  auto nested = ParseSections(object, depth).map(ToRangeTransaction);
+  auto nested = ParseSections(object, depth);
   if (!nested) return ParseFailure("is a transaction in which " + nested.error());
-  return AnyOperation(RangeOperation(NestedTransaction(*std::move(nested))));
+  return RangeOperation(NestedTransaction(*std::move(nested)));
 }
 
-Parsed<AnyOperation> ParseAnyOperation(const Input& object, std::size_t depth) {
+Parsed<RangeOperation> ParseOperation(const Input& object, std::size_t depth) {
   if (const auto name = object.find("operation"); name != object.end() && *name == "txn") {
     return ParseNested(object, depth + 1);
   }
-  const auto plain = ValidateFieldNames(
-      object, {"operation", "key", "key_base64", "value", "value_base64", "by", "ttl_ms"});
-  if (plain) return ParseChange(object);
+  const auto plain = ValidateChangeFields(object);
+  if (plain) {
+    return ParseChange(object).map([](const Change& change) -> RangeOperation { return change; });
+  }
   const auto kind = KindIn(object);
   if (kind == Change::Kind::kPut) return ParseRangePut(object);
   if (kind == Change::Kind::kDelete) return ParseRangeDelete(object);
@@ -164,10 +171,10 @@ std::optional<std::string> ParseSection(const Input& body, const std::string& na
   return std::nullopt;
 }
 
-Parsed<TransactionParts> ParseSections(const Input& object, std::size_t depth) {
-  const auto parse_operation = [depth](const Input& one) { return ParseAnyOperation(one, depth); };
-  TransactionParts parts;
-  auto error = ParseSection(object, "if", ParseAnyCompare, parts.when);
+Parsed<RangeTransaction> ParseSections(const Input& object, std::size_t depth) {
+  const auto parse_operation = [depth](const Input& one) { return ParseOperation(one, depth); };
+  RangeTransaction parts;
+  auto error = ParseSection(object, "if", ParseCompare, parts.when);
   if (!error) error = ParseSection(object, "then", parse_operation, parts.then);
   if (!error) error = ParseSection(object, "else", parse_operation, parts.otherwise);
   if (error) return ParseFailure(*std::move(error));
@@ -175,7 +182,15 @@ Parsed<TransactionParts> ParseSections(const Input& object, std::size_t depth) {
 }
 // NOLINTEND(misc-no-recursion)
 
-Parsed<AnyTransaction> ParseTransaction(std::string_view text, bool range) {
+// For ParsedTransaction::is_explicit_range. `body` is valid.
+bool HasOptionsOutsidePuts(const Input& body, const std::string& branch) {
+  const auto operations = body.find(branch);
+  return operations != body.end() && std::ranges::any_of(*operations, [](const Input& object) {
+           return KindIn(object) != Change::Kind::kPut && !ValidateChangeFields(object);
+         });
+}
+
+Parsed<ParsedTransaction> ParseTransaction(std::string_view text, bool range) {
   const Parsed<Input> body = ParseBody(text);
   if (!body) return ParseFailure(body.error());
   if (const auto valid = ValidateFieldNames(*body, {"if", "then", "else"}); !valid) {
@@ -183,12 +198,11 @@ Parsed<AnyTransaction> ParseTransaction(std::string_view text, bool range) {
   }
   auto parts = ParseSections(*body, 1);
   if (!parts) return ParseFailure(parts.error());
-  return ChooseTransaction(*std::move(parts), range);
+  return ParsedTransaction{*std::move(parts), range || HasOptionsOutsidePuts(*body, "then") ||
+                                                  HasOptionsOutsidePuts(*body, "else")};
 }
 
-// `Kind` is Transaction or RangeTransaction.
-template <typename Kind>
-void ExecuteAndRespond(const Exchange& exchange, const Kind& transaction) {
+void ExecuteAndRespond(const Exchange& exchange, const ParsedTransaction& transaction) {
   auto reply_with = [respond = exchange.respond, transaction](const auto& done) {
     if (!done) return respond.FailWrite(done.error());
     Json json;
@@ -198,12 +212,8 @@ void ExecuteAndRespond(const Exchange& exchange, const Kind& transaction) {
     AddHeaders(reply, done->write);
     respond(std::move(reply));
   };
-  const WriteOptions options = exchange.write_options();
-  if constexpr (std::is_same_v<Kind, Transaction>) {
-    exchange.client().AsyncExecute(transaction, options, std::move(reply_with));
-  } else {
-    exchange.client().AsyncExecuteRange(transaction, options, std::move(reply_with));
-  }
+  internal::ToolCalls::AsyncExecute(exchange.client(), transaction, exchange.write_options(),
+                                    std::move(reply_with));
 }
 
 }  // namespace
@@ -211,7 +221,7 @@ void ExecuteAndRespond(const Exchange& exchange, const Kind& transaction) {
 void ExecuteTransaction(const Exchange& exchange) {
   const auto transaction = ParseTransaction(exchange.request.body, exchange.parameters.as_range);
   if (!transaction) return exchange.respond(ErrorReply(400, "INVALID", transaction.error()));
-  std::visit([&](const auto& kind) { ExecuteAndRespond(exchange, kind); }, *transaction);
+  ExecuteAndRespond(exchange, *transaction);
 }
 
 }  // namespace quorate::http_api

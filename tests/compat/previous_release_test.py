@@ -1,9 +1,14 @@
 """Nodes and clients of the previous release beside nodes of this one. `./run platform upgrade` runs these tests."""
 
+import http.client
+import json
 import os
 import subprocess
 import unittest
+from collections.abc import Callable
+from functools import partial
 from pathlib import Path
+from typing import Any
 
 import previous_release
 from client_api_test import check_every_call
@@ -13,6 +18,55 @@ from previous_release import FEATURE_VERSION
 
 HOLD = "--hold-feature-version"
 LOW_HOLD = 19
+
+Json = dict[str, Any]
+LARGE = "v" * ((1 << 20) + 1)
+LEASE = 42
+PUT = {"operation": "put", "key": "k", "value": "1"}
+GET = {"operation": "get", "key": "k"}
+COMPARISONS = [
+    {"key": "k", "is": "<=", "value": "z"},
+    {"key": "k", "is": "!=", "value": "z"},
+    {"key": "k", "is": ">=", "index": 0},
+    {"key": "n", "is": ">=", "number": -5},
+    {"key": "none", "exists": False},
+]
+OPERATIONS = [
+    {"operation": "del", "key": "k"},
+    PUT,
+    {**PUT, "ttl_ms": 3_600_000},
+    {**PUT, "lease": LEASE, "return_previous": False},
+    {"operation": "incr", "key": "n", "by": -1},
+    {"operation": "append", "key": "k", "value": ""},
+    {"operation": "touch", "key": "n", "ttl_ms": 0},
+    GET,
+]
+BODIES = [
+    ("txn", {"if": COMPARISONS, "then": OPERATIONS, "else": OPERATIONS}),
+    ("txn?range", {"if": COMPARISONS, "then": [PUT, GET]}),
+    ("txn", {"then": [{**GET, "limit": 0}]}),
+    ("txn", {"else": [{"operation": "del", "key": "k", "return_previous": False}]}),
+    ("txn", {"if": [{"prefix": "k", "exists": True}], "then": [PUT]}),
+    ("txn", {"then": [{**PUT, "key": "large", "value": LARGE}]}),
+    ("txn", {"then": [{**PUT, "keep_expiry": True}]}),
+]
+REQUESTS = [
+    *(("POST", path, json.dumps(body), {"Content-Type": "application/json"}) for path, body in BODIES),
+    ("PUT", "keys/c", "1", {"If-None-Match": "*"}),
+    ("PUT", "keys/c?ttl=1h", "2", {"If-Match": "*", "If-None-Match": '"1", "2"'}),
+    ("PATCH", "keys/c?incr=3", None, {"If-Match": "*"}),
+    ("PATCH", "keys/c?append", "0", {"If-Match": "*"}),
+    ("PATCH", "keys/c?ttl=2h", None, {"If-Match": "*"}),
+    ("DELETE", "keys/c", None, {"If-Match": "*"}),
+]
+FILES = [
+    (f"if\nindex k >= 1\nnumber n <= 7\nthen\ndel k\nput k 1 1h\nput k 2 --lease {LEASE}\nincr n\nget k", ()),
+    ("if\nvalue k != x\nthen\nincr n\nget k", ("--range",)),
+    ("then\nget k --sort-by key", ()),
+    ("then\ndel none --yes", ()),
+    ("then\nget --prefix k", ()),
+    (f"then\nput large {LARGE}", ()),
+]
 
 
 class PreviousRelease(unittest.TestCase):
@@ -92,6 +146,74 @@ class PreviousRelease(unittest.TestCase):
         self.enterContext(cluster).wait_ready()
         wait_version(cluster, FEATURE_VERSION)
         check_identical(self, cluster)
+
+
+def over_http(node: Node, method: str, path: str, body: str | None, headers: dict[str, str], key: str) -> Json:
+    connection = http.client.HTTPConnection(node.host, node.http_port, timeout=60)
+    try:
+        target = f"/v1/{path}{'&' if '?' in path else '?'}deadline=30s"
+        connection.request(method, target, body, {**headers, "Idempotency-Key": key})
+        reply: Json = json.loads(connection.getresponse().read())
+        return reply
+    finally:
+        connection.close()
+
+
+def over_cli(program: Path, cluster: Cluster, text: str, flags: tuple[str, ...], key: str) -> Json:
+    command = [program, "--json", "--deadline", "30s", "--endpoints", cluster.endpoints(), "txn", "-", *flags]
+    done = subprocess.run(
+        [*command, "--idempotency-key", key],
+        input=text,
+        capture_output=True,
+        text=True,
+        timeout=60,
+        env=os.environ | cluster.environment,
+        check=False,
+    )
+    reply: Json = json.loads(done.stdout)
+    return reply
+
+
+def run_all(cluster: Cluster, gateway: Node, cli: Path, name: str) -> list[Json]:
+    calls: list[Callable[[str], Json]] = [partial(over_http, gateway, *request) for request in REQUESTS]
+    calls += [partial(over_cli, cli, cluster, *file) for file in FILES]
+    return [call(f"{name}-{number}") for number, call in enumerate(calls)]
+
+
+def outcome_of(reply: Json) -> object:
+    """The fields that both releases report for every transaction."""
+    fields = "operation", "key", "found", "value", "index"
+    results = [[result.get(field) for field in fields] for result in reply.get("results", [])]
+    return reply["index"], reply.get("succeeded"), reply.get("number"), results
+
+
+class KeyedTransactions(unittest.TestCase):
+    """A transaction that one release executed with an idempotency key is a repeat for the other."""
+
+    def check_repeats(self, firsts: list[Json], repeats: list[Json]) -> None:
+        for number, (first, repeat) in enumerate(zip(firsts, repeats, strict=True)):
+            self.assertEqual((first["error"], repeat["error"]), (None, None), number)
+            self.assertEqual((first.get("repeated"), repeat.get("repeated")), (None, True), number)
+            self.assertEqual(outcome_of(first), outcome_of(repeat), number)
+
+    def test_each_release_repeats_the_results_of_the_other(self) -> None:
+        old_cli, new_cli = previous_release.program("quorate"), BIN / "quorate"
+        cluster = Cluster(3)
+        old, new = cluster[1], cluster[2]
+        old.binary = previous_release.program("quorated")
+        self.enterContext(cluster).wait_ready()
+        cluster.administer("lease", "grant", "1h", "--id", str(LEASE))
+        cluster.administer("leader", "move", "1")
+        by_old = run_all(cluster, old, old_cli, "old")
+        self.check_repeats(by_old, run_all(cluster, new, new_cli, "old"))
+        self.check_repeats(run_all(cluster, new, new_cli, "new"), run_all(cluster, old, old_cli, "new"))
+
+        self.assertEqual(old.terminate(), 0)
+        old.binary = new.binary
+        old.start()
+        wait_version(cluster, FEATURE_VERSION + 1)
+        cluster.wait_ready()
+        self.check_repeats(by_old, run_all(cluster, new, new_cli, "old"))
 
 
 if __name__ == "__main__":

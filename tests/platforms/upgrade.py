@@ -32,11 +32,7 @@ BIN = Path(os.environ.get("QUORATE_BIN", ROOT / "build/release/bin"))
 COMMIT = "4263bf22"  # of the previous release
 PREVIOUS = ROOT / "build/releases" / COMMIT
 PROGRAMS = ("quorated", "quorate", "quorate-convert", "compat_client_api")
-MIXED_RELEASE_TESTS = (
-    "tests/compat/previous_release_test.py",
-    "tests/compat/mixed_repair_test.py",
-    "tests/compat/keyed_transactions_test.py",
-)
+MIXED_RELEASE_TESTS = ("tests/compat/previous_release_test.py", "tests/compat/mixed_repair_test.py")
 HARNESS = [str(ROOT / "jepsen/run")] if "QUORATE_BIN" in os.environ else [str(ROOT / "run"), "jepsen"]
 # The time is only a limit, because the test ends with its last phase.
 TEST = "test -w all-features -n upgrade-trial,partitions --network proxy --hold 1.2s --rate 100 --time 300".split()

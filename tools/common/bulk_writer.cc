@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "client/tool_calls.h"
 #include "src/format/input_limits.h"
 #include "tools/common/output.h"
 
@@ -60,8 +61,8 @@ bool BulkWriter::Add(Record record) {
   if (alone || unsent_.bytes + bytes > BatchBytes()) Flush();
   keys_.insert(key);
   bytes_ += bytes;
-  unsent_.puts.then.push_back(Change::Put(std::move(record.key), std::move(record.value)));
-  unsent_.puts.then.back().ttl = record.ttl;
+  unsent_.puts.push_back(Change::Put(std::move(record.key), std::move(record.value)));
+  unsent_.puts.back().ttl = record.ttl;
   unsent_.lines.push_back(record.line);
   unsent_.bytes += bytes;
   if (alone || in_flight_ == 0 || unsent_.lines.size() == kBatchRecords) Flush();
@@ -134,14 +135,16 @@ void BulkWriter::Send(Batch batch) {
   batch.flight = window_.OnSent(batch.bytes, Clock::now());
   // On the heap, so that the key and value that are being read stay where they are.
   auto kept = std::make_unique<Batch>(std::move(batch));
-  const Transaction& puts = kept->puts;
+  const std::vector<Change>& puts = kept->puts;
   auto settle = [this, kept = std::move(kept)](const auto& reply) {
     Settled(std::move(*kept), reply ? nullptr : &reply.error());
   };
   ++in_flight_;
   WriteOptions options{.cancellation = cancellation_};
-  if (puts.then.size() > 1) return client_.AsyncExecute(puts, options, std::move(settle));
-  const Change& put = puts.then.front();
+  if (puts.size() > 1) {
+    return internal::ToolCalls::AsyncPutBlindly(client_, puts, options, std::move(settle));
+  }
+  const Change& put = puts.front();
   if (put.value.size() > input_limits::kMaxPutBytes) {
     RangeTransaction large;
     large.Then(RangePut{.key = put.key, .value = put.value, .ttl = put.ttl});
@@ -154,11 +157,11 @@ void BulkWriter::Send(Batch batch) {
 // Each record then gets its own outcome.
 void BulkWriter::SendSeparately(Batch batch) {
   for (std::size_t i = 0; i < batch.lines.size(); ++i) {
-    Change& put = batch.puts.then[i];
+    Change& put = batch.puts[i];
     Batch single{.lines = {batch.lines[i]},
                  .bytes = put.key.size() + put.value.size(),
                  .uncertain = batch.uncertain};
-    single.puts.Then(std::move(put));
+    single.puts.push_back(std::move(put));
     Send(std::move(single));
   }
 }
@@ -225,7 +228,7 @@ void BulkWriter::Leave(std::uint64_t line) {
 }
 
 void BulkWriter::Forget(const Batch& batch) {
-  for (const Change& put : batch.puts.then) keys_.erase(HashOfKey(put.key));
+  for (const Change& put : batch.puts) keys_.erase(HashOfKey(put.key));
   bytes_ -= batch.bytes;
   // Waiting for the room of a whole batch costs one wake-up for many replies.
   const bool refill = HasRoom(kBatchRecords, kBatchBytes);

@@ -64,7 +64,7 @@ class BulkWriter {
   using Clock = std::chrono::steady_clock;
 
   struct Batch {
-    Transaction puts{};
+    std::vector<Change> puts{};
     std::vector<std::uint64_t> lines{};  // Record::line of each put
     std::size_t bytes = 0;               // of keys and values
     int attempts = 0;
@@ -74,7 +74,7 @@ class BulkWriter {
     std::optional<Error> error{};  // of the last one
   };
 
-  // The limit of the wire protocol for one transaction.
+  // What every cluster accepts in one ToolCalls::AsyncPutBlindly().
   static constexpr std::size_t kBatchRecords = 128;
   static constexpr std::size_t kBatchBytes = 64 << 10;
   // A larger record is cheaper as a plain put, which the server copies less often.

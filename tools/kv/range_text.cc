@@ -157,7 +157,7 @@ Parsed<Relation> ParseRelationOf(const CompareForm& form, const std::string& wor
   return tl::make_unexpected(std::string("expected unchanged KEYS since INDEX"));
 }
 
-Parsed<AnyOperation> ParsePutOptions(TransactionLine line) {
+Parsed<RangeOperation> ParsePutOptions(TransactionLine line) {
   if (auto valid = ValidateDataWords(line.first(3)); !valid) {
     return tl::make_unexpected(valid.error());
   }
@@ -179,10 +179,10 @@ Parsed<AnyOperation> ParsePutOptions(TransactionLine line) {
   put.keep_lease = options.ReadFlag("--keep-lease");
   put.keep_expiry = options.ReadFlag("--keep-expiry");
   if (ttl && put.keep_expiry) options.Fail("a put cannot both keep the key's expiry and set a TTL");
-  return options.Finish(SimplestPut(std::move(put)));
+  return options.Finish(RangeOperation(std::move(put)));
 }
 
-Parsed<AnyOperation> ParseDeleteOptions(TransactionLine line) {
+Parsed<RangeOperation> ParseDeleteOptions(TransactionLine line) {
   KeySelection selection(line.subspan(1));
   const RangeDelete del{.keys = selection.keys,
                         .return_previous = selection.options.ReadFlag("--return-previous")};
@@ -190,10 +190,10 @@ Parsed<AnyOperation> ParseDeleteOptions(TransactionLine line) {
   if (!selection.options.ReadFlag("--yes") && !selection.has_key && risk) {
     selection.options.Fail(*risk + ": add --yes to confirm");
   }
-  return selection.options.Finish(AnyOperation(RangeOperation(del)));
+  return selection.options.Finish(RangeOperation(del));
 }
 
-Parsed<AnyOperation> ParseGetOptions(TransactionLine line) {
+Parsed<RangeOperation> ParseGetOptions(TransactionLine line) {
   KeySelection selection(line.subspan(1));
   selection.RejectEmptyEnd();
   LineOptions& options = selection.options;
@@ -214,7 +214,7 @@ Parsed<AnyOperation> ParseGetOptions(TransactionLine line) {
     options.Fail(
         "--count counts the whole range: omit --limit and the filters, or use --keys-only");
   }
-  return options.Finish(AnyOperation(RangeOperation(read)));
+  return options.Finish(RangeOperation(read));
 }
 
 }  // namespace
@@ -260,7 +260,7 @@ bool HasOperationOptions(TransactionLine line) {
   return (what == "del" || what == "get") && line.size() > 2 && has_option(line);
 }
 
-Parsed<AnyOperation> ParseOperationWithOptions(TransactionLine line) {
+Parsed<RangeOperation> ParseOperationWithOptions(TransactionLine line) {
   if (line.front().text == "put") return ParsePutOptions(line);
   return line.front().text == "del" ? ParseDeleteOptions(line) : ParseGetOptions(line);
 }

@@ -1,4 +1,4 @@
-// The lines of `quorate txn` that range transactions add to transaction_text.h. In them, KEYS is a
+// The lines of `quorate txn` that have ranges or options. In them, KEYS is a
 // key, or any of --prefix PREFIX, --from KEY and --to KEY.
 #pragma once
 
@@ -28,6 +28,6 @@ Parsed<RangeCompare> ParseRangeCompare(TransactionLine line);
 
 // True for a put, del or get with options. In `get --x` and `put k --x`, the word is data.
 bool HasOperationOptions(TransactionLine line);
-Parsed<AnyOperation> ParseOperationWithOptions(TransactionLine line);
+Parsed<RangeOperation> ParseOperationWithOptions(TransactionLine line);
 
 }  // namespace quorate::tools

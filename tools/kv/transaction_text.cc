@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 #include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -186,6 +187,7 @@ class TransactionBuilder {
       return Append(AtLine(line, ParseRangeCompare(quoted)), current.parts.when);
     }
     if (!compares && HasOperationOptions(quoted)) {
+      is_explicit_range_ = is_explicit_range_ || words[0] != "put";
       return Append(AtLine(line, ParseOperationWithOptions(quoted)), current.branch());
     }
     if (auto valid = ValidateDataWords(quoted); !valid) return Wrong(line, valid.error());
@@ -194,23 +196,23 @@ class TransactionBuilder {
     return Append(ParseChange(line, words), current.branch());
   }
 
-  Result<AnyTransaction> Finish(bool range) {
+  Result<ParsedTransaction> Finish() {
     if (open_.size() > 1) return Wrong(open_.back().line, "this 'txn' has no 'end'");
-    TransactionParts& parts = open_.back().parts;
+    RangeTransaction& parts = open_.back().parts;
     if (parts.then.empty() && parts.otherwise.empty()) {
       return Wrong(1, "a transaction needs an operation under 'then' or 'else'");
     }
-    return ChooseTransaction(std::move(parts), range);
+    return ParsedTransaction{std::move(parts), is_explicit_range_};
   }
 
  private:
   struct Nesting {
     std::size_t line = 0;  // of its 'txn'
-    TransactionParts parts{};
+    RangeTransaction parts{};
     Section section = Section::kNone;
     std::array<bool, 4> seen{};
 
-    std::vector<AnyOperation>& branch() {
+    std::vector<RangeOperation>& branch() {
       return section == Section::kThen ? parts.then : parts.otherwise;
     }
   };
@@ -221,18 +223,18 @@ class TransactionBuilder {
     return *std::move(parsed);
   }
 
-  template <typename Part, typename Any>
-  static Result<void> Append(Result<Part> part, std::vector<Any>& parts) {
+  // A Compare and a Change convert to the parts of a range transaction.
+  template <typename Part, typename RangePart>
+  static Result<void> Append(Result<Part> part, std::vector<RangePart>& parts) {
     if (!part) return tl::make_unexpected(std::move(part.error()));
-    parts.emplace_back(*std::move(part));
+    parts.push_back(*std::move(part));
     return {};
   }
 
   tl::unexpected<Error> TooManyParts(std::size_t line) const {
     constexpr std::size_t kMost = input_limits::kMaxRangeTransactionParts;
-    auto wrong = Wrong(line, "too many comparisons and operations: the limit is " +
-                                 std::to_string(input_limits::kMaxTransactionParts) + ", or " +
-                                 std::to_string(kMost) + " in a range transaction (--range)");
+    auto wrong =
+        Wrong(line, "too many comparisons and operations: the limit is " + std::to_string(kMost));
     wrong.value().code = ErrorCode::kTooLarge;
     wrong.value().have = part_count_;
     wrong.value().want = kMost;
@@ -251,18 +253,18 @@ class TransactionBuilder {
     if (open_.size() == 1) return Wrong(line, "this 'end' has no 'txn'");
     Nesting closed = std::move(open_.back());
     open_.pop_back();
-    NestedTransaction nested = ToRangeTransaction(std::move(closed.parts));
-    open_.back().branch().emplace_back(RangeOperation(std::move(nested)));
+    open_.back().branch().emplace_back(NestedTransaction(std::move(closed.parts)));
     return {};
   }
 
   std::vector<Nesting> open_ = std::vector<Nesting>(1);
   std::size_t part_count_ = 0;  // including the nested ones
+  bool is_explicit_range_ = false;
 };
 
 }  // namespace
 
-Result<AnyTransaction> ParseTransaction(std::string_view text, bool range) {
+Result<ParsedTransaction> ParseTransaction(std::string_view text) {
   TransactionBuilder builder;
   for (std::size_t line = 1; !text.empty(); ++line) {
     const std::size_t end = std::min(text.find('\n'), text.size());
@@ -279,7 +281,7 @@ Result<AnyTransaction> ParseTransaction(std::string_view text, bool range) {
     }
     if (auto added = builder.Add(line, *words); !added) return tl::make_unexpected(added.error());
   }
-  return builder.Finish(range);
+  return builder.Finish();
 }
 
 }  // namespace quorate::tools

@@ -16,18 +16,16 @@
 // \n \r \" \\ \xNN stand for bytes; '...' holds in everything as it is. Comparisons: = != < <=
 // > >=. Operations: put KEY VALUE, del KEY, incr KEY [BY], append KEY VALUE, get KEY. All sections
 // may be left out. The lines `txn` and `end` enclose a nested transaction, and range_text.h has the
-// other lines of range transactions.
+// lines with ranges and options.
 #pragma once
 
-#include <string>
 #include <string_view>
 
-#include "src/format/transaction.h"
+#include "client/tool_calls.h"
 
 namespace quorate::tools {
 
-// kInvalid: the detail names the line and what would be right. `range` is as in
-// ChooseTransaction().
-Result<AnyTransaction> ParseTransaction(std::string_view text, bool range = false);
+// kInvalid: the detail names the line and what would be right.
+Result<ParsedTransaction> ParseTransaction(std::string_view text);
 
 }  // namespace quorate::tools

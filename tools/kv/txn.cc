@@ -7,12 +7,12 @@
 #include <optional>
 #include <sstream>
 #include <string>
-#include <type_traits>
 #include <variant>
 
+#include "client/tool_calls.h"
 #include "src/flags/text_file.h"
+#include "src/format/transaction.h"
 #include "tools/kv/transaction_text.h"
-#include "tools/kv/version_warning.h"
 #include "tools/kv/writes.h"
 
 namespace quorate::tools {
@@ -53,26 +53,7 @@ std::optional<std::string> ReadText(const std::string& file) {
   return std::move(plain->text);
 }
 
-bool Answers(Change::Kind kind) {
-  return kind == Change::Kind::kGet || kind == Change::Kind::kIncrement;
-}
-
-// What was got, and the sums, as `scan` prints keys and values.
-void PrintResults(const Transaction& transaction, bool succeeded,
-                  const std::vector<ChangeResult>& results) {
-  const auto& changes = succeeded ? transaction.then : transaction.otherwise;
-  for (std::size_t i = 0; i < std::min(changes.size(), results.size()); ++i) {
-    if (!Answers(changes[i].kind)) continue;
-    if (changes[i].kind == Change::Kind::kGet && !results[i].found) {
-      std::cout.flush();
-      PrintError("key not found: " + Escape(changes[i].key));
-    } else {
-      std::cout << Escape(changes[i].key) << '\t' << Escape(results[i].value) << '\n';
-    }
-  }
-}
-
-// The items of reads and the previous values that were asked for, in the same form.
+// The items of reads, the sums and the previous values, as `scan` prints keys and values.
 void PrintResults(const RangeTransaction& transaction, bool succeeded,
                   const std::vector<RangeResult>& results) {
   const auto& branch = succeeded ? transaction.then : transaction.otherwise;
@@ -82,7 +63,7 @@ void PrintResults(const RangeTransaction& transaction, bool succeeded,
       PrintResults(nested->get(), result.succeeded, result.results);
     }
     const auto* put = std::get_if<RangePut>(&branch[i]);
-    if (put != nullptr && Answers(put->kind)) {
+    if (put != nullptr && put->kind == Change::Kind::kIncrement) {
       std::cout << Escape(put->key) << '\t' << result.number << '\n';
     }
     const auto* read = std::get_if<RangeRead>(&branch[i]);
@@ -101,23 +82,11 @@ void PrintResults(const RangeTransaction& transaction, bool succeeded,
   }
 }
 
-auto ExecuteAnyKind(Client& client, const Transaction& transaction, const WriteOptions& options) {
-  return client.Execute(transaction, options);
-}
-
-auto ExecuteAnyKind(Client& client, const RangeTransaction& transaction, const WriteOptions& options) {
-  return client.ExecuteRange(transaction, options);
-}
-
-// `Kind` is Transaction or RangeTransaction.
-template <typename Kind>
-ExitCode ExecuteAndPrint(const Settings& settings, const Kind& transaction,
+ExitCode ExecuteAndPrint(const Settings& settings, const ParsedTransaction& transaction,
                          const std::string& idempotency_key) {
   Client client(settings.client_options());
-  auto reply = ExecuteAnyKind(client, transaction, {.node = settings.node, .idempotency_key = idempotency_key});
-  if (std::is_same_v<Kind, Transaction> && !reply && reply.error().code == ErrorCode::kTooLarge) {
-    reply.error().detail += ". A range transaction (--range) has higher limits";
-  }
+  const auto reply = internal::ToolCalls::Execute(
+      client, transaction, {.node = settings.node, .idempotency_key = idempotency_key});
   if (!reply) return Report(settings, Json(), reply.error());
   if (settings.json) {
     Json json;
@@ -130,9 +99,6 @@ ExitCode ExecuteAndPrint(const Settings& settings, const Kind& transaction,
     if (!reply->succeeded) PrintError("a comparison failed, so the else branch was executed");
   }
   PrintWriteReply(settings, reply->write);
-  if constexpr (std::is_same_v<Kind, RangeTransaction>) {
-    WarnOfVersionsWithoutHistory(client, transaction);
-  }
   return reply->succeeded ? kExitOk : kExitCompareFailed;
 }
 
@@ -145,12 +111,11 @@ struct TxnArguments {
 ExitCode Txn(const Settings& settings, Interrupt& interrupt, const TxnArguments& arguments) {
   const auto text = ReadText(arguments.file);
   if (!text) return kExitUsage;
-  const Result<AnyTransaction> transaction = ParseTransaction(*text, arguments.range);
+  Result<ParsedTransaction> transaction = ParseTransaction(*text);
   if (!transaction) return Report(settings, Json(), transaction.error());
+  if (arguments.range) transaction->is_explicit_range = true;
   ExplainInterruptedWrite(interrupt);
-  return std::visit(
-      [&](const auto& kind) { return ExecuteAndPrint(settings, kind, arguments.idempotency_key); },
-      *transaction);
+  return ExecuteAndPrint(settings, *transaction, arguments.idempotency_key);
 }
 
 }  // namespace
@@ -160,7 +125,7 @@ Command AddTransaction(Syntax app) {
   Syntax txn = app.Subcommand("txn", "Run an atomic transaction with optional conditions");
   txn.Option("file", arguments->file, "Transaction file (- for stdin)").Required().NotInConfig();
   txn.Flag("--range", arguments->range,
-           "Run a range transaction, with its higher limits, even if no line needs one")
+           "Not needed. A retry with an idempotency key must repeat it if the first call had it")
       .NotInConfig();
   AddIdempotencyKeyOption(txn, arguments->idempotency_key);
   txn.Footer(
@@ -179,8 +144,7 @@ Command AddTransaction(Syntax app) {
       "    get stock\n"
       "The 'then' branch runs if all comparisons are true, and the 'else' branch otherwise. Each "
       "section\n"
-      "is optional. A transaction is limited to 128 comparisons and operations, and to 1 MiB.\n"
-      "Any of these lines makes it a range transaction:\n"
+      "is optional. Lines can also name ranges, take options and nest:\n"
       "  if\n"
       "    count --prefix jobs/ < 100           # a key, or --prefix, --from and --to\n"
       "    version jobs/1 = 3                   # also: create-revision, lease, index, value\n"
@@ -197,9 +161,8 @@ Command AddTransaction(Syntax app) {
       "get also filters by --min-index, --max-index, --min-create-revision, "
       "--max-create-revision.\n"
       "Quote a key or value that is the name of an option, as in: put args \"--limit\".\n"
-      "Every key without history has version 1, so compare its index to detect a change.\n"
-      "A range transaction is limited to 4096 parts and 1.5 MiB. Its branches may not put a key\n"
-      "twice, or both put and delete it. To require a lock, compare: index LOCK = FENCING_TOKEN.\n"
+      "A transaction is limited to 4096 comparisons and operations, and to 1.5 MiB.\n"
+      "To require a lock, compare: index LOCK = FENCING_TOKEN.\n"
       "The results of get and incr, and previous values, are printed as KEY<tab>VALUE lines.\n"
       "Exit codes: 0 'then' ran, 4 'else' ran, 1 to 3 an operation failed and no key was changed,\n"
       "7 timed out and not applied, 8 outcome unknown.\n"

@@ -101,7 +101,7 @@ enum class ErrorCause : std::uint8_t {
   kScanLimit = 11,              // kTooMany: of the connection
   kBelowFloor = 12,             // kCompacted: the revision is below the history floor
   kAlreadyCompacted = 13,       // kCompacted: CompactHistory() would lower the floor
-  kDuplicateKey = 14,           // kInvalid: a range transaction writes a key twice
+  kDuplicateKey = 14,           // kInvalid: a key is written twice, below feature version 23
   kIdempotencyKeyReused = 15,   // kInvalid: an earlier write with that key was different
   kIdempotencyLimit = 16,       // kTooMany: the stored results of idempotency keys
   kResultLimit = 17,            // kTooLarge: WriteOptions::max_result_bytes

@@ -46,8 +46,8 @@ void AddSingleWrite(const Message& message, bool is_conditional, WriteCall& writ
   }
 }
 
-template <typename AnyTransaction>
-const char* NameOfTransaction(const AnyTransaction& transaction) {
+template <typename Message>
+const char* NameOfTransaction(const Message& transaction) {
   const bool attaches = transaction.then_size() > 0 && transaction.then(0).put().attach();
   return attaches && transaction.compare_size() > 0 ? "lock" : "txn";
 }
@@ -61,7 +61,11 @@ void AddTransaction(const wire::Transaction& transaction, WriteCall& write) {
 void AddRangeTransaction(const wire::RangeTransaction& transaction, WriteCall& write) {
   write.text.operation = NameOfTransaction(transaction);
   for (const wire::RangeOperation& one : transaction.then()) {
-    if (one.has_put()) AddExpiry(one.put(), transaction.compare_size() > 0, write);
+    if (one.put().update() == wire::RangePut::TOUCH) {
+      write.ttl_keys.push_back(one.put().key());
+    } else if (one.has_put()) {
+      AddExpiry(one.put(), transaction.compare_size() > 0, write);
+    }
     if (!write.text.key.empty()) continue;
     write.text.key = one.has_put() ? one.put().key() : one.delete_().range().first();
   }

@@ -114,10 +114,12 @@ struct NativeSteps {
   }
 
   std::string operator()(const wire::RangeCompare& compare, RequestFacts& facts) const {
+    // An absent key differs from every value, which goes without saying.
+    const bool is_obvious = compare.relation() == wire::Compare::NOT_EQUAL;
     return ShowComparison(RangeTarget(compare),
                           ShowAndAdd(RangeFromWire(compare.range()), facts.compared),
                           compare.relation()) +
-           FlagText(" or absent", compare.or_absent());
+           FlagText(" or absent", compare.or_absent() && !is_obvious);
   }
 
   std::string operator()(const wire::Operation& one, RequestFacts& facts) const {
@@ -214,11 +216,18 @@ std::string ShowStepResult(const wire::RangeOperation& one,
                            const wire::RangeOperationResult& result) {
   if (one.has_transaction()) return ShowResults(one.transaction(), result.transaction());
   const ShortList items = ShowEach(result.items(), ShowWireItem);
-  if (one.has_read()) return ShowPage(items, result.count(), result.more());
-  if (one.has_delete_())
+  const bool found = result.count() != 0;
+  if (one.has_read()) {
+    const bool gets_key = !one.read().range().has_last() && !one.read().count_only();
+    if (gets_key) return result.items().empty() ? "absent" : items.Text();
+    return ShowPage(items, result.count(), result.more());
+  }
+  if (one.delete_().range().has_last())
     return JoinParts(": ", {std::to_string(result.count()) + " deleted", items.Text()});
   if (one.put().update() == wire::RangePut::INCREMENT)
-    return "now " + std::to_string(result.number());
+    return "now " + ShowValue(std::to_string(result.number()));
+  if (!found && (one.has_delete_() || one.put().update() == wire::RangePut::TOUCH))
+    return "was absent";
   return result.items().empty() ? "" : "was " + items.Text();
 }
 

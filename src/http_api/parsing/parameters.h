@@ -39,7 +39,7 @@ struct Parameters {
   std::uint64_t lease = 0;
   std::optional<std::string> after;  // a revision, a lease id or a key, depending on the route
   bool with_keys = false;            // of a lease
-  bool as_range = false;             // forces a range transaction
+  bool as_range = false;             // see ParsedTransaction::is_explicit_range
 
   quorate::Level level() const { return on_unmet ? read.Else(*on_unmet) : read; }
   Range range() const;  // the intersection of prefix, from and to

@@ -70,7 +70,7 @@ Parsed<Relation> RelationIn(const Input& object) {
   return ParseFailure("needs =, !=, <, <=, > or >= in the field \"is\"");
 }
 
-Parsed<AnyCompare> ParseRangeCompare(const Input& object) {
+Parsed<RangeCompare> ParseRangeCompare(const Input& object) {
   FieldReader fields(object);
   CheckFieldsBesideKeys(object,
                         {"is", "value", "value_base64", "exists", "index", "create_revision",
@@ -96,10 +96,10 @@ Parsed<AnyCompare> ParseRangeCompare(const Input& object) {
     compare.target = number.target;
     compare.number = (fields.*number.read)(number.name);
   }
-  return fields.Finish(AnyCompare(std::move(compare)));
+  return fields.Finish(std::move(compare));
 }
 
-Parsed<AnyOperation> ParseRangePut(const Input& object) {
+Parsed<RangeOperation> ParseRangePut(const Input& object) {
   FieldReader fields(object);
   CheckFieldsBesideKeys(object,
                         {"operation", "value", "value_base64", "ttl_ms", "lease", "return_previous",
@@ -121,10 +121,10 @@ Parsed<AnyOperation> ParseRangePut(const Input& object) {
   if (object.contains("ttl_ms")) {
     put.ttl = std::chrono::milliseconds(fields.Take(NumberIn(object, "ttl_ms")));
   }
-  return fields.Finish(SimplestPut(std::move(put)));
+  return fields.Finish(RangeOperation(std::move(put)));
 }
 
-Parsed<AnyOperation> ParseRangeDelete(const Input& object) {
+Parsed<RangeOperation> ParseRangeDelete(const Input& object) {
   FieldReader fields(object);
   CheckFieldsBesideKeys(object, {"operation", "return_previous", "yes"}, fields);
   const RangeDelete del{.keys = KeysIn(object, fields),
@@ -133,10 +133,10 @@ Parsed<AnyOperation> ParseRangeDelete(const Input& object) {
   if (!fields.Flag("yes") && del.keys.last && risk) {
     fields.Fail("is not confirmed, and " + *risk + ": add \"yes\": true to confirm");
   }
-  return fields.Finish(AnyOperation(RangeOperation(del)));
+  return fields.Finish(RangeOperation(del));
 }
 
-Parsed<AnyOperation> ParseRangeRead(const Input& object) {
+Parsed<RangeOperation> ParseRangeRead(const Input& object) {
   FieldReader fields(object);
   CheckFieldsBesideKeys(
       object,
@@ -158,7 +158,7 @@ Parsed<AnyOperation> ParseRangeRead(const Input& object) {
     if (!sort_by) fields.Fail("needs key, value, index, version or create_revision in sort_by");
     read.sort_by = sort_by.value_or(SortBy::kKey);
   }
-  return fields.Finish(AnyOperation(RangeOperation(std::move(read))));
+  return fields.Finish(RangeOperation(std::move(read)));
 }
 
 }  // namespace quorate::http_api

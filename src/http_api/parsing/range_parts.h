@@ -1,4 +1,4 @@
-// The comparisons and operations of /v1/txn that need a range transaction. In place of "key", they
+// The comparisons and operations of /v1/txn that have ranges or options. In place of "key", they
 // can select a range with "prefix", "from" and "to".
 //
 //   {"prefix": "jobs/", "is": "<", "count": 100}
@@ -12,9 +12,9 @@ namespace quorate::http_api {
 
 Parsed<Relation> RelationIn(const Input& object);
 
-Parsed<AnyCompare> ParseRangeCompare(const Input& object);
-Parsed<AnyOperation> ParseRangePut(const Input& object);
-Parsed<AnyOperation> ParseRangeDelete(const Input& object);
-Parsed<AnyOperation> ParseRangeRead(const Input& object);
+Parsed<RangeCompare> ParseRangeCompare(const Input& object);
+Parsed<RangeOperation> ParseRangePut(const Input& object);
+Parsed<RangeOperation> ParseRangeDelete(const Input& object);
+Parsed<RangeOperation> ParseRangeRead(const Input& object);
 
 }  // namespace quorate::http_api

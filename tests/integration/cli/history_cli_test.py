@@ -28,24 +28,6 @@ class CommandLineTest(ClusterTest):
         return process
 
 
-class VersionComparisons(CommandLineTest):
-    def warns(self, comparison):
-        code, out, err = self.quorate(
-            "txn", "-", stdin=f"then\ntxn\nif\nversion {comparison}\nthen\nput x 1\nend\n".encode()
-        )
-        self.assertEqual((code, out), (OK, b""), err)
-        return b"has version 1" in err
-
-    def test_a_warning_names_keys_without_history(self):
-        self.assertEqual(
-            [self.warns(f"a/1 {test}") for test in ("= 1", "< 3", "= 0", ">= 1")], [True, True, False, False]
-        )
-        self.expect(OK, "history", "on", "--prefix", "a/", "--yes")
-        self.assertEqual(
-            [self.warns(f"{keys} = 1") for keys in ("b", "--from a/", "a/1", "--prefix a/")], [True, True, False, False]
-        )
-
-
 class Switching(CommandLineTest):
     def answer_on_a_terminal(self, answer, *arguments):
         ours, theirs = pty.openpty()
@@ -154,13 +136,13 @@ class WithHistory(CommandLineTest):
         self.assertEqual(self.txn(script, code=COMPARE_FAILED), "1\nh/j/a\nh/j/b\nh/j/c")
         self.txn('then\n put h/j/none "" --keep-value', code=NOT_FOUND)
 
-    def test_a_range_transaction_has_the_same_rules_but_higher_limits(self):
+    def test_the_range_flag_changes_no_rule_and_no_limit(self):
         script = "if\n value none != x\n number sum >= 0\nthen\n incr sum 2\n touch sum 1h\n append trail x"
         self.assertEqual(self.txn(script), "sum\t2")
         self.assertEqual(self.txn(script, "--range"), "sum\t4")
         self.assertEqual(self.txn(script + "\n get --prefix trail"), "sum\t6\ntrail\txxx")
         many = "then\n" + "".join(f"put many/{n} x\n" for n in range(200))
-        self.assertIn("--range", self.error_of(USAGE, "txn", "-", stdin=many.encode()))
+        self.txn(many)
         self.txn(many, "--range")
 
     def test_a_lease_and_its_keys(self):

@@ -68,14 +68,15 @@ class Inspect(ClusterTest):
         self.expect(OK, "incr", "count", "5")
         self.expect(OK, "append", "text", "x")
         self.expect(OK, "txn", "-", stdin=b"then\n  put a 1\n  del b\n")
-        self.expect(OK, "del", "--prefix", "c")
+        self.expect(OK, "del", "--prefix", "c", "--step", "10")
         self.expect(OK, "lock", "held", "--", "true")
         open_session(self.cluster)
         self.node.kill()
         entries = self.inspect(OK, "log", self.node.data_dir, "--entries")["entries"]
         self.assertEqual([entry["command"] for entry in entries if entry.get("opens_session")], ["range-transaction"])
         commands = [entry.get("command") for entry in entries]
-        for name in ("increment", "append", "transaction", "delete-range", "open-session", "close-session"):
+        self.assertIn(("range-transaction", ["a", "b"]), [(entry.get("command"), entry.get("keys")) for entry in entries])
+        for name in ("increment", "append", "delete-range", "open-session", "close-session"):
             self.assertIn(name, commands)
         limited = self.inspect(OK, "log", self.node.data_dir, "--entries", "--limit", "1")
         self.assertEqual(len(limited["entries"]), 1)

@@ -50,15 +50,11 @@ TEST(Output, EscapeShowsWhatTheEyeDoesNotTellApart) {
   EXPECT_EQ(Escape(seen), seen);
 }
 
-Result<Transaction> ParsePlainTransaction(std::string_view text) {
-  return ParseTransaction(text).map([](const auto& any) { return std::get<Transaction>(any); });
-}
-
 TEST(TransactionText, SingleQuotesHoldEverythingAsItIs) {
-  const auto transaction = ParsePlainTransaction("then\n put 'a b' 'say \"hi\\n\"' # as in a shell\n");
+  const auto transaction = ParseTransaction("then\n put 'a b' 'say \"hi\\n\"' # as in a shell\n");
   ASSERT_TRUE(transaction);
-  EXPECT_EQ(transaction->then.at(0).key, "a b");
-  EXPECT_EQ(transaction->then.at(0).value, "say \"hi\\n\"");
+  EXPECT_EQ(std::get<RangePut>(transaction->then.at(0)).key, "a b");
+  EXPECT_EQ(std::get<RangePut>(transaction->then.at(0)).value, "say \"hi\\n\"");
   EXPECT_FALSE(ParseTransaction("then\n put a 'b\n"));
   EXPECT_FALSE(ParseTransaction("then\n put a \u201cb\u201d\n")) << "quotes of a word processor";
 }
@@ -171,7 +167,7 @@ TEST(Explain, SaysWhoWasAskedWhatItKnewAndWhatElseWouldCost) {
 }
 
 TEST(TransactionText, ReadsEverySectionAndForm) {
-  const auto parsed = ParsePlainTransaction(
+  const auto parsed = ParseTransaction(
       "# a comment\n"
       "if\n"
       "  value owner = alice   # and another\n"
@@ -185,24 +181,26 @@ TEST(TransactionText, ReadsEverySectionAndForm) {
       "else\n  get stock");
   ASSERT_TRUE(parsed) << parsed.error().detail;
   ASSERT_EQ(parsed->when.size(), 6u);
-  EXPECT_EQ(parsed->when[0].key, "owner");
-  EXPECT_EQ(std::get<std::string>(parsed->when[0].with), "alice");
+  EXPECT_EQ(parsed->when[0].keys.first, "owner");
+  EXPECT_EQ(parsed->when[0].value, "alice");
   EXPECT_EQ(parsed->when[1].relation, Relation::kGreater);
-  EXPECT_EQ(std::get<std::uint64_t>(parsed->when[1].with), 1093u);
-  EXPECT_EQ(parsed->when[2].key, "two words");
-  EXPECT_EQ(std::get<std::string>(parsed->when[2].with), std::string("#\"\0\\", 4));
-  EXPECT_EQ(std::get<std::uint64_t>(parsed->when[4].with), 0u);
-  EXPECT_EQ(std::get<Compare::Integer>(parsed->when[5].with).value, -10);
+  EXPECT_EQ(parsed->when[1].number, 1093u);
+  EXPECT_EQ(parsed->when[2].keys.first, "two words");
+  EXPECT_EQ(parsed->when[2].value, std::string("#\"\0\\", 4));
+  EXPECT_EQ(parsed->when[4].target, RangeCompare::Target::kRevision);
+  EXPECT_EQ(parsed->when[4].number, 0u);
+  EXPECT_EQ(parsed->when[5].as_number, -10);
   ASSERT_EQ(parsed->then.size(), 8u);
-  EXPECT_EQ(parsed->then[0].value, "");
-  EXPECT_EQ(parsed->then[1].by, -3);
-  EXPECT_EQ(parsed->then[2].by, 1);
-  EXPECT_EQ(parsed->then[3].value, "x\ny");
-  EXPECT_EQ(parsed->then[4].key, "#d");
-  EXPECT_EQ(parsed->then[5].key, "g");
-  EXPECT_EQ(parsed->then[6].ttl, std::chrono::milliseconds(1500));
-  EXPECT_EQ(parsed->then[7].kind, Change::Kind::kTouch);
-  EXPECT_EQ(parsed->then[7].ttl, std::chrono::milliseconds(0));
+  const auto put = [&](std::size_t at) { return std::get<RangePut>(parsed->then[at]); };
+  EXPECT_EQ(put(0).value, "");
+  EXPECT_EQ(put(1).by, -3);
+  EXPECT_EQ(put(2).by, 1);
+  EXPECT_EQ(put(3).value, "x\ny");
+  EXPECT_EQ(std::get<RangeDelete>(parsed->then[4]).keys.first, "#d");
+  EXPECT_EQ(std::get<RangeRead>(parsed->then[5]).keys.first, "g");
+  EXPECT_EQ(put(6).ttl, std::chrono::milliseconds(1500));
+  EXPECT_EQ(put(7).kind, Change::Kind::kTouch);
+  EXPECT_EQ(put(7).ttl, std::chrono::milliseconds(0));
   ASSERT_EQ(parsed->otherwise.size(), 1u);
 }
 

@@ -50,9 +50,13 @@ class Limit(NamedTuple):
 SECTIONS = {
     "Keys, values and requests": [
         Limit("Key size (a key cannot be empty)", WIRE, "kMaxKeyBytes", size, "`TOO_LARGE`"),
-        Limit("Value size", WIRE, "kMaxValueBytes", size, "`TOO_LARGE`, or `VALUE_TOO_LARGE` for an append"),
-        Limit("Comparisons and operations in a transaction", WIRE, "kMaxTransactionParts", count, "`TOO_LARGE`"),
-        Limit("Encoded size of a transaction", WIRE, "kMaxTransactionBytes", size, "`TOO_LARGE`"),
+        Limit(
+            "Value size, except in a transaction's put",
+            WIRE,
+            "kMaxValueBytes",
+            size,
+            "`TOO_LARGE`, or `VALUE_TOO_LARGE` for an append",
+        ),
         Limit(
             "Fields in an encoded command, except one that changes users or roles",
             "src/server/protocol/part_limits.cc",
@@ -106,7 +110,7 @@ SECTIONS = {
         ),
     ],
     "History, range transactions and leases": [
-        Limit("Encoded size of a range transaction", WIRE, "kMaxRangeTransactionBytes", size, "`TOO_LARGE`"),
+        Limit("Encoded size of a transaction", WIRE, "kMaxRangeTransactionBytes", size, "`TOO_LARGE`"),
         Limit(
             "Comparisons and operations in it, at all depths", WIRE, "kMaxRangeTransactionParts", count, "`TOO_LARGE`"
         ),
