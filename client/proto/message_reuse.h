@@ -21,10 +21,16 @@ void ClearAround(Command& command, Message* (Command::*release)(),
   (command.*adopt)(operation);
 }
 
+// For a field number below 32. From 16 on, the tag has a second byte, which is 1.
+inline bool StartsWithMessage(std::string_view encoded, int field) {
+  const auto tag = static_cast<char>(field << 3 | 2);  // 2: length-delimited
+  return encoded.starts_with(tag) && (field < 16 || encoded.substr(1).starts_with('\1'));
+}
+
 // Keeps the operation only if `encoded` starts with one of the same kind.
 inline void ClearFor(std::string_view encoded, Command& command) {
-  const auto tag = static_cast<char>(command.operation_case() << 3 | 2);  // 2: length-delimited
-  switch (encoded.starts_with(tag) ? command.operation_case() : Command::OPERATION_NOT_SET) {
+  const Command::OperationCase last = command.operation_case();
+  switch (StartsWithMessage(encoded, last) ? last : Command::OPERATION_NOT_SET) {
     case Command::kPut:
       return ClearAround(command, &Command::release_put, &Command::set_allocated_put);
     case Command::kIncrement:
@@ -35,6 +41,9 @@ inline void ClearFor(std::string_view encoded, Command& command) {
     case Command::kTransaction:
       return ClearAround(command, &Command::release_transaction,
                          &Command::set_allocated_transaction);
+    case Command::kRangeTransaction:
+      return ClearAround(command, &Command::release_range_transaction,
+                         &Command::set_allocated_range_transaction);
     default:
       return command.Clear();
   }

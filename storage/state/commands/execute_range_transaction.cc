@@ -7,6 +7,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "client/proto/duplicate_keys.h"
 #include "client/proto/limits.h"
@@ -46,8 +47,12 @@ class RangeExecution {
   Checked<> Run(const wire::RangeTransaction& transaction, wire::RangeTransactionResult& result);
   Checked<> CheckLimits(const wire::RangeTransactionResult& result) const;
   void Commit();
+  // Has the effect of Run() and Commit() for a blind transaction that names no key twice.
+  Checked<> ApplyDistinctPuts(const wire::RangeTransaction& transaction,
+                              wire::RangeTransactionResult& result);
 
  private:
+  void Commit(std::string_view key, const StagedWrite& write) const;
   Checked<bool> AllHold(const wire::RangeTransaction& transaction) const;
   Checked<> Run(const wire::RangeOperation& operation, wire::RangeOperationResult& result);
   Checked<> Run(const wire::RangePut& put, wire::RangeOperationResult& result);
@@ -250,23 +255,68 @@ Checked<> RangeExecution::CheckLimits(const wire::RangeTransactionResult& result
   return CheckResultSize(result.ByteSizeLong());
 }
 
+void RangeExecution::Commit(std::string_view key, const StagedWrite& write) const {
+  if (write.previous) context_.RemoveIndexRows(key, write.previous->head);
+  const SharedRecord* const previous = write.whole_previous();
+  if (write.head) {
+    context_.Write(key, *write.head, write.value().text(), previous);
+  } else if (previous != nullptr) {
+    context_.keys.DeleteRecord(key, *previous);
+  } else if (write.previous) {
+    context_.keys.Delete(key);
+  }
+}
+
 // Watchers see the keys in the order of their first writes.
 void RangeExecution::Commit() {
-  const auto commit = [this](const std::string& key, const StagedWrite& write) {
-    if (write.previous) context_.RemoveIndexRows(key, write.previous->head);
-    const SharedRecord* const previous = write.whole_previous();
-    if (write.head) {
-      context_.Write(key, *write.head, write.value().text(), previous);
-    } else if (previous != nullptr) {
-      context_.keys.DeleteRecord(key, *previous);
-    } else if (write.previous) {
-      context_.keys.Delete(key);
-    }
+  const auto commit = [this](std::string_view key, const StagedWrite& write) {
+    Commit(key, write);
   };
   staged_.Consume(commit, [this](std::string_view key, const SharedRecord& deleted) {
     context_.RemoveIndexRows(key, deleted.head);
     context_.keys.DeleteRecord(key, deleted);
   });
+}
+
+// Imports spend much of their time in the ordered map of StagedWrites, which these puts do not
+// need. Their result has no items, so it exceeds no limit.
+Checked<> RangeExecution::ApplyDistinctPuts(const wire::RangeTransaction& transaction,
+                                            wire::RangeTransactionResult& result) {
+  std::vector<StagedWrite> writes;
+  writes.reserve(static_cast<std::size_t>(transaction.then_size()));
+  for (const wire::RangeOperation& operation : transaction.then()) {
+    const wire::RangePut& put = operation.put();
+    StagedWrite& write = writes.emplace_back();
+    if (history_.Covers(put.key())) {
+      Checked<std::optional<SharedRecord>> found = ReadReplaced(put);
+      if (!found) return Forward(found);
+      write.previous = *std::move(found);
+    }
+    write.new_value = put.value();
+    write.head = NextVersion(
+        {.mod_index = context_.index, .deadline_us = context_.DeadlineFor(put.ttl_us())},
+        write.previous ? &write.previous->head : nullptr);
+    if (context_.visits.bytes() > context_.limits.visited_bytes) write.ReleasePrevious();
+  }
+  result.set_succeeded(true);
+  result.mutable_results()->Reserve(transaction.then_size());
+  for (int at = 0; StagedWrite & write : writes) {
+    Commit(transaction.then(at++).put().key(), write);
+    write.previous.reset();
+    result.add_results();
+  }
+  return {};
+}
+
+// Two keys with the same hash count as equal, which only makes their transaction slower.
+bool HasDistinctPuts(const wire::RangeTransaction& transaction) {
+  std::vector<std::size_t> hashes;
+  hashes.reserve(static_cast<std::size_t>(transaction.then_size()));
+  for (const wire::RangeOperation& operation : transaction.then()) {
+    hashes.push_back(std::hash<std::string>()(operation.put().key()));
+  }
+  std::sort(hashes.begin(), hashes.end());
+  return std::adjacent_find(hashes.begin(), hashes.end()) == hashes.end();
 }
 
 bool IsSupported(const wire::RangeTransaction& transaction, Features features) {
@@ -287,6 +337,9 @@ Checked<> ExecuteRangeTransaction(const wire::RangeTransaction& transaction,
     context.visits.ExemptNamedKeys();
   }
   RangeExecution execution(context, history, transaction.blind());
+  if (transaction.blind() && HasDistinctPuts(transaction)) {
+    return execution.ApplyDistinctPuts(transaction, result);
+  }
   QUORATE_RETURN_IF_ERROR(execution.Run(transaction, result));
   QUORATE_RETURN_IF_ERROR(execution.CheckLimits(result));
   execution.Commit();

@@ -112,7 +112,7 @@ TEST(ReadKeysTest, GuessesStayWithinMalformedInput) {
 }
 
 TEST(ParseCommandTest, NothingIsLeftOfThePreviousCommand) {
-  std::vector<wire::Command> commands(7);
+  std::vector<wire::Command> commands(9);
   commands[0] = Transfer();
   commands[0].mutable_session()->set_id(1);
   commands[1].mutable_transaction()->add_then()->set_get("k");
@@ -120,6 +120,9 @@ TEST(ParseCommandTest, NothingIsLeftOfThePreviousCommand) {
   commands[3] = IncrementCommand("", 0);
   commands[4].mutable_compare_and_set()->set_expected_value("old");
   commands[5].mutable_compare_and_set()->set_key("k");
+  commands[6].mutable_range_transaction()->add_then()->mutable_put()->set_key("k");
+  commands[6].mutable_range_transaction()->set_blind(true);
+  commands[7].mutable_range_transaction()->add_then()->mutable_read()->set_limit(1);
   wire::Command reused;
   for (const wire::Command& previous : commands) {
     for (const wire::Command& next : commands) {
