@@ -12,6 +12,7 @@ inline constexpr std::size_t kMaxKeyBytes = 4 << 10;
 inline constexpr std::size_t kMaxPutBytes = 1 << 20;  // a larger value needs a transaction
 inline constexpr std::size_t kMaxTransactionDepth = 16;
 inline constexpr std::size_t kMaxRangeTransactionParts = 4'096;
+inline constexpr std::size_t kMaxRangeResultBytes = 1920 << 10;
 inline constexpr std::size_t kMaxSecretBytes = 256;
 
 inline constexpr std::chrono::seconds kMinLeaseTtl{1};

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "client/tls/password.h"
-#include "tools/common/column_width.h"
+#include "src/format/column_width.h"
 #include "tools/common/command.h"
 #include "tools/common/credential_files.h"
 #include "tools/common/output.h"

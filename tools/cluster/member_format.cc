@@ -6,7 +6,7 @@
 #include <cstdio>
 #include <cstring>
 
-#include "tools/common/column_width.h"
+#include "src/format/column_width.h"
 
 namespace quorate::tools {
 namespace {

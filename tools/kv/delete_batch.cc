@@ -6,8 +6,8 @@
 #include <string>
 #include <utility>
 
-#include "client/proto/limits.h"
 #include "client/recipes/delete_all.h"
+#include "src/format/input_limits.h"
 
 namespace quorate::tools {
 namespace {
@@ -66,7 +66,7 @@ std::optional<DeletedBatch> DeleteAndReturnAll(Client& client, const Range& rang
         client.Scan(rest, {.page_items = kPageItems, .node = options.node, .single_page = true});
     if (!page) return DeletedBatch{.reply = tl::make_unexpected(std::move(page.error()))};
     for (const Item& item : page->items) bytes += item.key.size() + item.value.size();
-    if (bytes > wire::kMaxRangeResultBytes) return std::nullopt;
+    if (bytes > input_limits::kMaxRangeResultBytes) return std::nullopt;
     std::ranges::move(page->items, std::back_inserter(items));
     rest.first = std::move(page->resume);
   } while (!rest.first.empty());

@@ -6,9 +6,9 @@
 #include <vector>
 
 #include "tools/common/command.h"
-#include "tools/kv/explain.h"
 #include "tools/common/output.h"
 #include "tools/common/read_arguments.h"
+#include "tools/kv/explain.h"
 
 namespace quorate::tools {
 namespace {
@@ -154,7 +154,10 @@ Command AddGet(Syntax app) {
   return {.syntax = get, .run = [arguments](const Settings& settings, Interrupt&) {
             const Result<ReadOptions> options = arguments->read.OptionsWithSla(settings);
             if (!options) {
-              PrintError("--sla conflicts with --read or --on-unmet: " + options.error().detail);
+              PrintError(
+                  "--sla conflicts with --read or --on-unmet, or with their settings in the "
+                  "environment or the configuration file: " +
+                  options.error().detail);
               return kExitUsage;
             }
             Client client(settings.client_options());

@@ -71,6 +71,11 @@ class Keys(ClusterTest):
             self.assertIn(line, self.expect(OK, *command))
             self.assertNotIn(line, overridden)
 
+    def test_the_printed_configuration_loads(self):
+        file = self.cluster.directory / "printed.conf"
+        file.write_bytes(self.expect(OK, "--print-config"))
+        self.assertEqual(self.expect(OK, "--config", file, "--print-config"), file.read_bytes())
+
 
 class UsersAndRoles(unittest.TestCase):
     def start(self, *flags):

@@ -170,7 +170,7 @@ TEST_F(OneNode, AnOrderedSessionContinuesAfterAWriteFailsInTheLog) {
   fails_with({.when = {RangeCompare::UnchangedSince(all, 1)}}, ErrorCode::kCompacted);
   fails_with({.when = {RangeCompare::UnchangedSince("k", client.Seen().index)}},
              ErrorCode::kInvalid);
-  fails_with({.then = {RangePut{"k"}, RangePut{"k"}}}, ErrorCode::kInvalid);  // before the log
+  fails_with({.then = {RangePut{"k", "v"}.KeepValue()}}, ErrorCode::kInvalid);  // before the log
 }
 
 TEST_F(OneNode, UpdateKeepsTheLease) {

@@ -5,7 +5,7 @@
 #include <functional>
 #include <vector>
 
-namespace quorate::tools {
+namespace quorate {
 
 // The printf width of a column that shows `cell(row)` for each row.
 template <typename Row, typename Cell>
@@ -15,4 +15,4 @@ int ColumnWidth(std::size_t minimum, const std::vector<Row>& rows, Cell cell) {
   return static_cast<int>(width);
 }
 
-}  // namespace quorate::tools
+}  // namespace quorate
