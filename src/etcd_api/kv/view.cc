@@ -47,6 +47,7 @@ class Execution : public std::enable_shared_from_this<Execution> {
     std::uint64_t keys_before = 0;
   };
 
+  void Fail(const Status& status, ErrorCode code);
   void FailAsTooLarge();
   void FailForRepeat(std::size_t bytes);
   void StartOver();
@@ -115,11 +116,14 @@ void Execution::Continue() {
   last ? Scan(part, *last) : Get(part);
 }
 
-void Execution::FailAsTooLarge() {
-  const Status status = exchange_.ResponseTooLargeStatus();
+// A transaction that has changed keys must not report a definite failure, so it gets the error.
+void Execution::Fail(const Status& status, ErrorCode code) {
   if (!view_->changed_keys) return exchange_.Fail(status);
-  done_(tl::make_unexpected(
-      internal::MakeError(ErrorCode::kTooLarge, ErrorClass::kFinal, status.message)));
+  done_(tl::make_unexpected(internal::MakeError(code, ErrorClass::kFinal, status.message)));
+}
+
+void Execution::FailAsTooLarge() {
+  Fail(exchange_.ResponseTooLargeStatus(), ErrorCode::kTooLarge);
 }
 
 void Execution::FailForRepeat(std::size_t bytes) {
@@ -231,7 +235,9 @@ void Execution::Scan(const Part& part, const std::string& last) {
   queue.Read({view_->exchange, Range{part.keys.first, last}, std::move(options),
               [self = shared_from_this()](Result<ScanPage> page) {
                 if (!page) return self->OnScanFailed(std::move(page.error()));
-                if (!HaveVersions(page->items)) return self->exchange_.Fail(HistoryOffStatus());
+                if (!HaveVersions(page->items)) {
+                  return self->Fail(HistoryOffStatus(), ErrorCode::kInvalid);
+                }
                 self->OnPage(*page);
                 self->Continue();
               }});
