@@ -60,7 +60,7 @@ def _http_transaction(staged: Staged, command: Json, is_range: bool | None) -> J
     answer = _transaction(staged, command, () if is_range else (False, None))
     if is_range:
         staged.drop_transient_keys()
-        staged.state.orders[staged.index] = list(staged.records)
+        staged.note_order()
     elif is_range is None:
         staged.state.optional_changes |= {(staged.index, key, None) for key in staged.drop_transient_keys()}
     return answer
@@ -88,7 +88,7 @@ def _operation(staged: Staged, operation: Json, unknown: tuple[bool | None, ...]
     old = staged.get(key)
     new = _changed(staged, operation, old)
     if new is not old:
-        staged.set(key, new)
+        staged.set(key, new, is_touch=kind == "touch")
     if kind == "get" or operation.get("previous"):
         return [True, old.value, old.mod_index] if old else [False, "", 0]
     if kind == "put":

@@ -15,7 +15,7 @@ VERSIONED = ("version", "create_index")  # the fields that only history keeps
 def execute(staged: Staged, command: Json) -> Json:
     answer = {"ranges": _transaction(staged, command)}
     staged.drop_transient_keys()
-    staged.state.orders[staged.index] = list(staged.records)
+    staged.note_order()
     return answer
 
 
@@ -111,7 +111,7 @@ def _put(staged: Staged, put: Json) -> list[Any]:
 def _update(staged: Staged, update: Json) -> list[Any]:
     old = _present(staged, update).get(update["first"])
     if new := updates.updated(staged, update, old):
-        staged.set(update["first"], new)
+        staged.set(update["first"], new, is_touch=update["kind"] == "touch")
     return _write_result(staged, update, old, updates.number(new) if update["kind"] == "increment" else 0)
 
 

@@ -136,7 +136,8 @@ class Staged:
     def __init__(self, state: State, index: int, invoked: int, is_new: bool | None) -> None:
         """`is_new`: whether the cluster has the new feature version, or None if that is not known."""
         self.state, self.index, self.invoked, self.is_new = state, index, invoked, is_new
-        self.records: dict[str, Record | None] = {}  # in the order of their first writes
+        self.records: dict[str, Record | None] = {}  # in the order in which watches report them
+        self.is_order_known = True
 
     def get(self, key: str) -> Record | None:
         return self.records[key] if key in self.records else self.state.get(key, self.index)
@@ -174,7 +175,7 @@ class Staged:
             value, self.index, Lifetime(ttl_us, self.invoked), lease, self.lease(lease) if lease else Lifetime()
         )
 
-    def set(self, key: str, record: Record | None) -> None:
+    def set(self, key: str, record: Record | None, is_touch: bool = False) -> None:
         """A key's version rises once per index, however often the command writes it."""
         if record and record.mod_index == self.index:
             old = self.state.get(key, self.index) if self.state.covers(key, self.index) else None
@@ -184,4 +185,12 @@ class Staged:
                 record = dataclasses.replace(record, create_index=None, version=None)
             else:
                 record = dataclasses.replace(record, create_index=old.create_index, version=old.version + 1)
+        if key in self.records and not is_touch:  # the new feature version orders a key by its last change
+            self.is_order_known &= self.is_new is not None
+            if self.is_new:
+                del self.records[key]
         self.records[key] = record
+
+    def note_order(self) -> None:
+        if self.is_order_known:
+            self.state.orders[self.index] = list(self.records)

@@ -21,23 +21,31 @@ def changes(page: Json, ledger: Ledger) -> Problems:
 
 
 def order(page: Json, ledger: Ledger) -> Problems:
-    """A transaction's changes arrive in the order in which it first wrote their keys."""
+    """A transaction's changes arrive in the order of their keys' last writes, or before the rise, of their first."""
     for revision, group in itertools.groupby(page["changes"], key=lambda change: change[0]):
         keys, write = [change[1] for change in group], ledger.rewrites.get(revision)
         if write and ledger.is_range_transaction(write, revision):
-            expected = [key for key in _written_keys(write, revision, ledger) if key in keys]
-            if keys != expected:
-                yield f"delivered the keys {keys} at revision {revision}, which were written in the order {expected}"
+            written = [key for key in _written_keys(write, revision, ledger) if key in keys]
+            by_last, by_first = list(dict.fromkeys(written[::-1]))[::-1], list(dict.fromkeys(written))
+            if (
+                keys
+                not in {True: [by_last], False: [by_first], None: [by_last, by_first]}[ledger.rise.is_new(revision)]
+            ):
+                yield f"delivered the keys {keys} at revision {revision}, which were written in the order {written}"
 
 
 def _written_keys(write: Json, revision: int, ledger: Ledger) -> list[str]:
     """The delete of an absent key writes nothing."""
-    keys = [
-        target[0] if kind == "delete" else target
-        for kind, target, *_ in write["steps"]
-        if kind in ("put", "increment") or (kind == "delete" and ledger.version(target[0], revision - 1).value)
-    ]
-    return list(dict.fromkeys(keys))
+    keys: list[str] = []
+    present: dict[str, bool] = {}
+    for kind, target, *_ in write["steps"]:
+        if kind in ("put", "increment"):
+            keys.append(target)
+            present[target] = True
+        elif kind == "delete" and present.get(target[0], ledger.version(target[0], revision - 1).value):
+            keys.append(target[0])
+            present[target[0]] = False
+    return keys
 
 
 def age(entry: Json, ledger: Ledger) -> Problems:

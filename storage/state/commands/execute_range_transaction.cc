@@ -116,6 +116,7 @@ Checked<> RangeExecution::Run(const wire::RangePut& put, wire::RangeOperationRes
   has_updates_ = has_updates_ || IsUpdate(put);
   if (StagedWrite* const staged = staged_.Find(put.key())) {
     if (!blind_) QUORATE_RETURN_IF_ERROR(Revisit(put.key(), *staged));
+    if (one_transaction_ && put.update() != wire::RangePut::TOUCH) staged_.MoveToEnd(*staged);
     return Change(put, *staged, result);
   }
   Checked<std::optional<SharedRecord>> found = ReadReplaced(put);
@@ -180,6 +181,7 @@ Checked<> RangeExecution::Run(const wire::RangeDelete& deletion,
       added = AddItem(std::string(key), {head, std::string(value.text())}, result);
     }
     if (staged != nullptr) staged->head.reset();
+    if (staged != nullptr && one_transaction_) staged_.MoveToEnd(*staged);
     return added.has_value();
   };
   const bool with_values = deletion.return_previous();
@@ -267,7 +269,8 @@ void RangeExecution::Commit(std::string_view key, const StagedWrite& write) cons
   }
 }
 
-// Watchers see the keys in the order of their first writes.
+// Watchers see the keys in the order of their last changes, or before feature::kOneTransaction, of
+// their first writes.
 void RangeExecution::Commit() {
   const auto commit = [this](std::string_view key, const StagedWrite& write) {
     Commit(key, write);

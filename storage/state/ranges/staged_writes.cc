@@ -31,8 +31,10 @@ void StagedWrites::IndexDeletions() {
 
 // The hint makes each insertion of a range delete take constant time.
 bool StagedWrites::Insert(std::string_view key, StagedWrite write) {
+  const std::size_t before = writes_.size();
+  write.position = in_order_.size();
   const auto added = writes_.emplace_hint(writes_.end(), key, std::move(write));
-  if (writes_.size() == in_order_.size()) return false;
+  if (writes_.size() == before) return false;
   in_order_.push_back(added);
   return true;
 }

@@ -21,6 +21,7 @@ struct StagedWrite {
   std::optional<RecordHead> head{};             // nullopt for a deletion
   std::optional<std::string_view> new_value{};  // nullopt keeps the previous value
   std::unique_ptr<std::string> computed{};      // holds `new_value`, if the command does not
+  std::size_t position = 0;                     // in the order of StagedWrites::Consume()
 
   void SetValue(std::string value) {
     computed = std::make_unique<std::string>(std::move(value));
@@ -54,6 +55,11 @@ class StagedWrites {
     const auto found = writes_.find(key);
     return found == writes_.end() ? nullptr : &found->second;
   }
+  // Orders a write that Find() has just returned after all others.
+  void MoveToEnd(StagedWrite& write) {
+    in_order_.push_back(std::exchange(in_order_[write.position], writes_.end()));
+    write.position = in_order_.size() - 1;
+  }
   // False if no key of the range has a write, other than a deletion.
   bool MayHavePutIn(const wire::KeyRange& range) const;
 
@@ -62,11 +68,12 @@ class StagedWrites {
                     const std::function<void(std::string_view key, const RecordHead& head,
                                              ValueView value)>& visit);
 
-  // Visits the writes in the order in which they were added. Each is freed after its visit, so that
-  // a large transaction is not in memory twice. Deletions may go to either visitor.
+  // Visits the writes in the order in which they were added or moved. Each is freed after its
+  // visit, so that a large transaction is not in memory twice. Deletions may go to either visitor.
   template <typename Visit>
   void Consume(const Visit& visit, const RecordRun::Visitor& visit_deletion) {
     for (const Map::iterator write : std::exchange(in_order_, {})) {
+      if (write == writes_.end()) continue;
       visit(write->first, write->second);
       writes_.erase(write);
     }
@@ -78,7 +85,7 @@ class StagedWrites {
   void IndexDeletions();
 
   Map writes_;
-  std::vector<Map::iterator> in_order_;
+  std::vector<Map::iterator> in_order_;  // a moved write leaves writes_.end() behind
   // The newest writes, if they are deletions. They enter the map only for a later operation.
   RecordRun deletions_;
 };

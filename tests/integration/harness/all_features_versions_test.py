@@ -60,12 +60,12 @@ class Rules(unittest.TestCase):
         self.assertEqual(accepting(first, first | {"index": 5}), set())
         self.assertEqual(accepting(first, rejected), set())
 
-    def test_watches_see_each_key_once_in_the_order_of_its_first_write(self) -> None:
-        puts = [{"kind": "put", "first": key, "value": "1", "previous": False} for key in (B, A, B)]
-        native = ranges(4, [], puts, ranges=[True, [[[], count, False, [], 0] for count in (0, 1, 1)]])
+    def test_watches_see_each_key_once_in_the_order_of_its_last_write(self) -> None:
+        puts = [{"kind": "put", "first": key, "value": "1", "previous": False} for key in (A, B, A)]
+        native = ranges(4, [], puts, ranges=[True, [[[], count, False, [], 0] for count in (1, 0, 1)]])
         for writer, in_key_order in (
-            (native, set()),
-            (over_http([PUT_B, PUT_A, PUT_B], False, True, True), ALL - {"new"}),
+            (native, {"held", "rising"}),
+            (over_http([PUT_A, PUT_B, PUT_A], True, False, True), ALL - {"new"}),
         ):
             self.assertIn("new", accepting(writer, watch((B, "1"), (A, "1"))))
             self.assertEqual(accepting(writer, watch((A, "1"), (B, "1"))), in_key_order)

@@ -43,10 +43,10 @@ MIXED = SCAN | {"items": [*AT_5[:3], [C, "501", 6]]}  # from two states
 REWRITE = TRANSACT | {
     "call": "Execute",
     "rewrites": True,
-    "steps": [["found", A, True], ["put", A], ["found", C, True], ["increment", C], ["found", A, True], ["put", A]],
+    "steps": [["found", A, True], ["put", A], ["found", A, True], ["put", A], ["found", C, True], ["increment", C]],
 }
 BLIND_REWRITE = REWRITE | {"steps": [["found", A, False], *REWRITE["steps"][1:]]}
-REVERSED_REWRITE = REWRITE | {"steps": REWRITE["steps"][2:]}
+REVERSED_REWRITE = REWRITE | {"steps": [*REWRITE["steps"][2:], *REWRITE["steps"][:2]]}
 REJECTED_REWRITE = REWRITE | {"value": "never", "result": "fail", "error": "UNSUPPORTED"}
 AS_RANGE = {"call": "ExecuteRange"}
 BLIND_PUT = {"f": "unversioned-put", "key": "plain", "puts": 0, "found": None}

@@ -88,7 +88,7 @@ class Answers(ClusterTest):
     def test_a_watcher_sees_the_changes_in_order_and_no_others(self) -> None:
         node = self.cluster[1]
         start = execute(node, put("start"))["index"]
-        execute(node, put("w/z"), step("incr", "w/never"), put("w/a"), step("del", "w/never"))
+        execute(node, put("w/a"), put("w/z"), step("incr", "w/never"), put("w/a"), step("del", "w/never"))
         execute(node, put("w/end"))
         command = [BIN / "quorate", "--endpoints", self.cluster.endpoints(), "watch", "w/", "--from", str(start)]
         watch = self.enterContext(subprocess.Popen(command, stdout=subprocess.PIPE, text=True))

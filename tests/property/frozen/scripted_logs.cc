@@ -210,6 +210,12 @@ void WritesOfAttachedKeys(Script& script) {
 }
 
 void RepeatedWritesOfOneKey(Script& script) {
+  script.EnableHistory("ordered/");  // its rows record the order of the changes
+  script.Transact([](wire::RangeTransaction& transaction) {
+    for (const char* key : {"ordered/a", "ordered/b", "ordered/a"}) {
+      transaction.add_then()->mutable_put()->set_key(key);
+    }
+  });
   for (const bool then_delete : {false, true}) {
     script.Add([&](wire::Command& command) {
       wire::Transaction& transaction = *command.mutable_transaction();

@@ -127,7 +127,7 @@ TEST(PlainTransaction, CarriesTheBlindPutsOfAnOlderCluster) {
     Recorder to(version);
     std::promise<Result<WriteReply>> done;
     ToolCalls::AsyncPutBlindly(to.client, {Change::Put("a", "1"), Change::Put("b", "2").Ttl(1s)},
-                               {}, [&](Result<WriteReply> reply) { done.set_value(reply); });
+                               {}, [&](const Result<WriteReply>& reply) { done.set_value(reply); });
     const wire::Command sent = to.Sent(done.get_future().get());
     EXPECT_EQ(sent.range_transaction().blind(), version == kNew);
     EXPECT_EQ(version == kNew ? sent.range_transaction().then(1).put().ttl_us()

@@ -38,7 +38,7 @@ wire::Command CloseCommand(std::uint64_t session) {
 class KeptSessionsTest : public RangeCommandTest {
  protected:
   void SetUp() override {
-    CommandTest::SetUp();
+    RangeCommandTest::SetUp();
     SetFeatureVersion(feature::kKeptSessions);
   }
 

@@ -12,7 +12,7 @@ constexpr auto kCreateIndex = &wire::RangeCompare::set_create_index;
 class KnownVersionsTest : public RangeCommandTest {
  protected:
   void SetUp() override {
-    CommandTest::SetUp();
+    RangeCommandTest::SetUp();
     SetFeatureVersion(feature::kKnownVersions);
     Must(PutCommand("h/old", "first"));
     last_write_ = Must(PutCommand("h/old", "second"));
@@ -94,6 +94,12 @@ TEST_F(KnownVersionsTest, AKeyThatIsOlderThanTheHistoryBeginsAtItsLastWrite) {
   off.mutable_change_history()->set_disable(true);
   Must(off);
   EXPECT_EQ(Buy("h/old", 3), Outcome::kNoHistory);
+  Must(HistoryOnCommand("h/"));
+  EXPECT_EQ(Buy("h/old", 3), Outcome::kDone);  // no write has made its numbers wrong
+  Must(off);
+  Must(Do({PutOp("h/old")}));
+  Must(HistoryOnCommand("h/"));
+  EXPECT_EQ(Buy("h/old", 1), Outcome::kDone);
 }
 
 }  // namespace

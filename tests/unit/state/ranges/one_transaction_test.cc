@@ -19,7 +19,7 @@ wire::Command WithAllowance(std::uint32_t allowance, wire::Command command) {
 class OneTransactionTest : public RangeCommandTest {
  protected:
   void SetUp() override {
-    CommandTest::SetUp();
+    RangeCommandTest::SetUp();
     SetFeatureVersion(feature::kOneTransaction);
   }
 
@@ -57,7 +57,7 @@ TEST_F(OneTransactionTest, EachOperationSeesTheWritesBeforeIt) {
   EXPECT_EQ(Value("k"), "3");
 }
 
-TEST_F(OneTransactionTest, WatchersGetOneChangeForEachKeyInTheOrderOfItsFirstWrite) {
+TEST_F(OneTransactionTest, WatchersGetOneChangeForEachKeyInTheOrderOfItsLastChange) {
   Must(HistoryOnCommand("h"));
   for (const std::string prefix : {"h", "n"}) {
     Must(Do({PutOp(prefix + "back"), PutOp(prefix + "gone")}));
@@ -65,7 +65,7 @@ TEST_F(OneTransactionTest, WatchersGetOneChangeForEachKeyInTheOrderOfItsFirstWri
         Must(Do({PutOp(prefix + "z", "1"), DeleteOp(Key(prefix + "back")), PutOp(prefix + "never"),
                  PutOp(prefix + "gone"), DeleteOp(Between(prefix + "g", prefix + "o")),
                  PutOp(prefix + "back", "2"), PutOp(prefix + "z", "3")}));
-    EXPECT_EQ(EventsAt(index), (Names{prefix + "z=3", prefix + "back=2", "-" + prefix + "gone"}));
+    EXPECT_EQ(EventsAt(index), (Names{"-" + prefix + "gone", prefix + "back=2", prefix + "z=3"}));
   }
   EXPECT_EQ(HeadOf("hz").version, 1);
   EXPECT_EQ(HeadOf("hback").version, 2);
