@@ -34,7 +34,7 @@ add_custom_target(fuzz)
 if(QUORATE_FUZZ)
   set(PARSERS client/net/codec.cc client/net/history_codec.cc client/net/page_codec.cc
       client/net/status_codec.cc client/types/access.cc client/tls/openssl_use.cc client/tls/password.cc
-      client/call/commands.cc client/call/call_trace.cc
+      client/call/commands.cc client/call/call_trace.cc client/call/plain_transaction.cc
       client/types/level.cc client/types/result.cc client/types/seen.cc client/types/sign_in.cc client/types/token.cc
       client/tls/certificate.cc src/format/arguments.cc src/format/escape.cc src/format/base64.cc
       src/http_api/access_rules.cc src/http_api/host_names.cc src/http_api/message/message.cc src/http_api/parsing/parameters.cc)
