@@ -194,8 +194,8 @@ class SlowLinks(LinkTest):
         tunnel = self.tunnel()
         self.after(3, self.cluster[1].pause)
         self.load(records(LARGE // 2 + 30_000, LARGE))  # The second page is requested after 4 s.
-        self.after(8, self.cluster[1].resume)
         self.assertIn(b"stopped early", self.expect(DEADLINE, *tunnel.flags, "export"))
+        self.cluster[1].resume()
 
     def test_an_import_leaves_a_paused_leader(self):
         self.start()
