@@ -37,8 +37,9 @@ class Hold(unittest.TestCase):
 
     def write_twice(self, cluster: Cluster, *deleted: str) -> tuple[int, str]:
         """With a prefix to delete, no older kind of transaction can express this."""
-        text = f"then\nput a 1\ndel {' '.join(deleted)}\nput a 2\n"
-        code, _, error = cluster.quorate("txn", "-", stdin=text.encode())
+        file = cluster.directory / "transaction"  # the simulation cannot wait for a pipe
+        file.write_text(f"then\nput a 1\ndel {' '.join(deleted)}\nput a 2\n", encoding="utf-8")
+        code, _, error = cluster.quorate("txn", str(file))
         return code, error.decode()
 
     def test_a_hold_postpones_new_writes_until_every_member_has_released_it(self) -> None:
