@@ -40,8 +40,8 @@ class SharedSession(ClusterTest):
     def compare_and_count(self):
         """Visits 60 MB, so the leader defers it and then runs it alone."""
         body = {
-            "if": [{"key": "bulk/value", "value": "other"}] * 120,
-            "else": [{"operation": "incr", "key": "bulk/count"}],
+            "if": [{"key": "bulk/value", "is": "!=", "value": "other"}] * 120,
+            "then": [{"operation": "incr", "key": "bulk/count"}],
         }
         reply = self.call("POST", "txn", json.dumps(body), {"Content-Type": "application/json"})
         return int(json.loads(reply)["results"][0]["value"])
