@@ -6,7 +6,7 @@ from cluster import Node, wait_until
 from corruption_support import DAMAGED, FLAGS, PATIENCE, RECORDS, damage, load, stop_applying
 from etcd_client import Stream
 from etcd_support import EtcdTest
-from support import OK, OTHER, REFUSED, Cluster
+from support import OK, REFUSED, Cluster
 
 INTERNAL, UNAVAILABLE = 13, 14
 ALL = {"key": "k/", "range_end": "k0"}
@@ -63,7 +63,7 @@ class CorruptReads(EtcdTest):
             f"history show {DAMAGED}",
         ):
             self.expect(REFUSED, *NO_DEADLINE, *read.split())
-        self.expect(OTHER, *NO_DEADLINE, "scan", "k/", "--keys-only")  # in a later page
+        self.expect(REFUSED, *NO_DEADLINE, "scan", "k/", "--keys-only")  # a later page also tries each node
         wait_until(
             lambda: all("\nquorate_database_corrupt 1\n" in node.http("/metrics")[1] for node in self.cluster),
             PATIENCE,
