@@ -54,7 +54,7 @@ TEST(StatusJson, HttpUsesMicrosecondsAndHexadecimalIds) {
             R"("durable_index":0,"age_us":1500,"local_bound_us":null,"typical_confirm_us":250,)"
             R"("cluster_id":"00000000000000ff","incarnation":"0000000000000000",)" +
                 kDetails + R"("sessions":0,"cluster_clock_us":7900,)" + kPeers + "," + kSnapshot +
-                "}");
+                R"(,"leases":0})");
 }
 
 TEST(StatusJson, TheCommandLineUsesMillisecondsAndNumericIds) {
@@ -62,7 +62,7 @@ TEST(StatusJson, TheCommandLineUsesMillisecondsAndNumericIds) {
             R"({"role":"leader","term":0,"leader":1,"commit":0,"applied":0,"lag":3,"age_ms":1.5,)"
             R"("local_bound_ms":null,"typical_confirm_ms":0.25,"sessions":0,"cluster_clock_ms":7,)"
             R"("last_index":0,"durable_index":0,"cluster_id":255,"incarnation":0,)" +
-                kDetails + kSnapshot + "," + kPeers + "}");
+                kDetails + kSnapshot + "," + kPeers + R"(,"leases":0})");
 }
 
 TEST(StatusJson, ZonesAndPrioritiesAppearWhenSet) {
@@ -74,7 +74,7 @@ TEST(StatusJson, ZonesAndPrioritiesAppearWhenSet) {
   status.mutable_peers(0)->set_not_leader_reason("it is catching up");
   for (const nlohmann::ordered_json& json : {HttpStatusJson(status), CliStatus(status)}) {
     EXPECT_TRUE(json.dump().ends_with(
-        R"("zone":"east","leader_priority":5,"priority_suspended_ms":9000})"));
+        R"("zone":"east","leader_priority":5,"priority_suspended_ms":9000,"leases":0})"));
     EXPECT_EQ(json.at("peers").at(0).at("leader_priority").dump(), "10");
     EXPECT_EQ(json.at("peers").at(0).at("not_leader_reason").dump(), R"("it is catching up")");
   }
@@ -86,7 +86,7 @@ TEST(StatusJson, OnlyTheCommandLineOmitsUnknownValues) {
   status.add_peers();
   const nlohmann::ordered_json http = HttpStatusJson(status);
   const nlohmann::ordered_json cli = CliStatus(status);
-  for (const char* key : {"member", "not_ready_reason", "disk_full_reason"}) {
+  for (const char* key : {"not_ready_reason", "disk_full_reason"}) {
     EXPECT_TRUE(http.contains(key)) << key;
     EXPECT_FALSE(cli.contains(key)) << key;
   }
@@ -96,7 +96,7 @@ TEST(StatusJson, OnlyTheCommandLineOmitsUnknownValues) {
             R"([{"id":0,"address":"","connected":false,"met":false,"member":""}])");
   EXPECT_EQ(cli.at("leader").dump(), "null");
   EXPECT_EQ(cli.at("typical_confirm_ms").dump(), "null");
-  EXPECT_EQ(cli.at("peers").dump(), R"([{"id":0,"address":"","connected":false,"met":false}])");
+  EXPECT_EQ(cli.at("peers").dump(), http.at("peers").dump());
 }
 
 }  // namespace

@@ -90,7 +90,7 @@ TEST_F(OneTransactionTest, BlindPutsReadOnlyKeysThatHaveHistory) {
   const wire::WriteResult result = ResultOf(applied);
   ASSERT_EQ(result.range_transaction().results_size(), 4);
   for (const auto& one : result.range_transaction().results()) EXPECT_EQ(one.count(), 0);
-  EXPECT_EQ(EventsAt(applied.index), (Names{"n=last", "h=last"}));
+  EXPECT_EQ(EventsAt(applied.index), (Names{"h=last", "n=last"}));
   EXPECT_EQ(HeadOf("h").version, 2);
   EXPECT_NE(HeadOf("n").deadline_us, 0);
 }
