@@ -8,7 +8,7 @@ namespace {
 
 TEST(SimulatedSessions, RetriesAndExpiriesHappen) {
   std::uint64_t answers = 0, repeated = 0, expired = 0, expired_keys = 0;
-  for (std::uint64_t seed = 1; seed <= 20; ++seed) {
+  for (std::uint64_t seed = 1; seed <= 25; ++seed) {
     Plan plan = MakePlan(seed, Profile::kGeneral);
     plan.clients.sessions = 2;
     plan.clients.mortal_share = 0.3;
