@@ -11,6 +11,7 @@
 
 #include "client/proto/duplicate_keys.h"
 #include "client/proto/limits.h"
+#include "raft/injected_bugs.h"
 #include "storage/state/commands/range_put.h"
 #include "storage/state/ranges/gap_skipping_state.h"
 #include "storage/state/ranges/range_compare.h"
@@ -100,6 +101,10 @@ Checked<> RangeExecution::Run(const wire::RangeTransaction& transaction,
   result.set_succeeded(*holds);
   for (const auto& operation : *holds ? transaction.then() : transaction.otherwise()) {
     QUORATE_RETURN_IF_ERROR(Run(operation, *result.add_results()));
+    QUORATE_INJECTED_BUG(kPartialTransaction) {
+      const bool increments = operation.put().update() == wire::RangePut::INCREMENT;
+      if (increments && result.results().rbegin()->number() == 0) break;
+    }
   }
   return {};
 }
