@@ -49,7 +49,7 @@ quorate_library(quorate_state
   state/values/unhashed_values.cc state/values/spilling_queue.cc state/values/value_batch.cc
   state/env/background_pause.cc state/env/corruption_record.cc
   state/env/background_rate_limiter.cc state/env/engine_log.cc state/env/page_cache.cc state/env/table_descriptors.cc
-  state/env/quota_file_system.cc
+  state/env/translated_errors.cc
   state/env/read_ahead.cc state/env/table_deletion_guard.cc state/env/table_samples.cc
   state/tombstones/empty_spans.cc state/tombstones/long_runs.cc state/tombstones/reclaim_plan.cc state/tombstones/slow_ranges.cc
   state/db/salvage/key_survey.cc state/db/salvage/salvage.cc state/db/salvage/table_keys.cc

@@ -11,6 +11,7 @@
 #include <atomic>
 #include <cerrno>
 #include <cstdio>
+#include <filesystem>
 #include <string>
 #include <system_error>
 #include <utility>
@@ -19,6 +20,7 @@
 #include "base/progress.h"
 #include "storage/files/direct_file.h"
 #include "storage/files/inodes.h"
+#include "storage/files/unavailable.h"
 
 namespace quorate::storage {
 namespace {
@@ -124,7 +126,7 @@ class PosixFile final : public File {
 
   Result<bool> Reserve(std::uint64_t size) override {
     while (::fallocate(fd_.get(), 0, 0, static_cast<off_t>(size)) != 0) {
-      if (errno == EOPNOTSUPP || errno == ENOSYS) return false;
+      if (std::ranges::count(kUnavailableErrors, errno) != 0) return false;
       if (errno != EINTR) return FailErrno("reserve space for", path_);
     }
     return true;
@@ -246,8 +248,13 @@ class PosixFileSystem final : public FileSystem {
   }
 
   Status RemoveDirectory(const std::string& path) override {
-    if (::rmdir(path.c_str()) != 0) return FailErrno("remove directory", path);
-    return {};
+    if (::rmdir(path.c_str()) == 0) return {};
+    // An operator may have put a database on another disk. Its mount point has to stay, and a
+    // symbolic link to it is removed.
+    if (errno == EBUSY) return {};
+    std::error_code ignored;
+    if (errno == ENOTDIR && std::filesystem::is_symlink(path, ignored)) return Remove(path);
+    return FailErrno("remove directory", path);
   }
 
   Status SyncDirectory(const std::string& path) override {

@@ -8,7 +8,7 @@
 //   base_level.h                limits how many keys a compaction rewrites
 //   page_cache.h                reads that must not wait for the disk
 //   cached_reads.h              reads that mostly bypass the block cache
-//   quota_file_system.h         treats an exhausted quota as a full disk
+//   translated_errors.h         lets RocksDB cope with disk quotas and without hard links
 //   table_deletion_guard.h      keeps table files after a failed sync of the manifest
 //   table_samples.h             samples in each table file, for estimating garbage
 //   table_splitter.h            splits the output of a compaction at chosen keys

@@ -17,8 +17,8 @@
 #include "storage/state/env/sequential_reads.h"
 #include "storage/state/env/table_deletion_guard.h"
 #include "storage/state/env/table_descriptors.h"
-#include "storage/state/env/quota_file_system.h"
 #include "storage/state/env/table_ends.h"
+#include "storage/state/env/translated_errors.h"
 
 namespace quorate::storage {
 namespace {
@@ -171,7 +171,9 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
 
 class PageCacheFileSystem final : public rocksdb::FileSystemWrapper {
  public:
-  PageCacheFileSystem() : FileSystemWrapper(WithTableDeletionGuard(WithQuotaAsNoSpace(rocksdb::FileSystem::Default()))) {}
+  PageCacheFileSystem()
+      : FileSystemWrapper(
+            WithTableDeletionGuard(WithTranslatedErrors(rocksdb::FileSystem::Default()))) {}
 
   const char* Name() const override { return "quorate.PageCache"; }
 

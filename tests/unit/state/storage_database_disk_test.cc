@@ -17,7 +17,7 @@
 #include "storage/state/db/database.h"
 #include "storage/state/env/page_cache.h"
 #include "storage/state/env/table_deletion_guard.h"
-#include "storage/state/env/quota_file_system.h"
+#include "storage/state/env/translated_errors.h"
 #include "storage/state/db/space/reclaimer.h"
 #include "tests/support/storage_test_util.h"
 
@@ -433,7 +433,7 @@ TEST_F(DatabaseDiskTest, ReclaimingSurvivesAListOfTablesThatCannotBeSynced) {
 TEST_F(DatabaseDiskTest, ReclaimingThatRunsOutOfSpaceLeavesNoFilesAndSucceedsLater) {
   WriteGarbage(root_ / "db");
   const auto files = std::make_shared<FullFiles>();
-  const auto env = rocksdb::NewCompositeEnv(WithTableDeletionGuard(WithQuotaAsNoSpace(files)));
+  const auto env = rocksdb::NewCompositeEnv(WithTableDeletionGuard(WithTranslatedErrors(files)));
   const auto engine = OpenEngine(root_ / "db", {.env = env.get()}).value();
   const auto tables = [&] {
     return std::ranges::count_if(NamesIn(root_ / "db"),
@@ -586,7 +586,7 @@ TEST_F(FullDiskTest, AFlushFailsAndIsDoneAgain) {
 
 TEST_F(FullDiskTest, AQuotaThatIsUsedUpIsAFullDisk) {
   db_.reset();
-  env_ = rocksdb::NewCompositeEnv(WithQuotaAsNoSpace(files_));
+  env_ = rocksdb::NewCompositeEnv(WithTranslatedErrors(files_));
   OpenDatabase();
   files_->SetQuota();
   files_->SetFull(true);

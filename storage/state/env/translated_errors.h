@@ -1,4 +1,4 @@
-// Lets RocksDB recover from an exhausted disk quota.
+// Translates the errors of the file system into those that RocksDB can handle.
 #pragma once
 
 #include <rocksdb/file_system.h>
@@ -10,7 +10,8 @@ namespace quorate::storage {
 
 // Wraps `files` so that EDQUOT is reported as a full disk. RocksDB can resume after a full disk,
 // but treats a quota error like any other I/O error, which only a restart clears.
-std::shared_ptr<rocksdb::FileSystem> WithQuotaAsNoSpace(
+// If hard links or syncs of a range are unavailable, RocksDB then copies or syncs the whole file.
+std::shared_ptr<rocksdb::FileSystem> WithTranslatedErrors(
     const std::shared_ptr<rocksdb::FileSystem>& files);
 
 // Counts the failures for lack of space, including those whose cause RocksDB does not pass on.

@@ -1,9 +1,12 @@
-#include "storage/state/env/quota_file_system.h"
+#include "storage/state/env/translated_errors.h"
 
+#include <algorithm>
 #include <cerrno>
 #include <string_view>
 #include <system_error>
 #include <utility>
+
+#include "storage/files/unavailable.h"
 
 namespace quorate::storage {
 namespace {
@@ -15,10 +18,19 @@ using rocksdb::IOStatus;
 thread_local std::uint64_t no_space_errors = 0;
 
 // RocksDB keeps no errno, only its text at the end of the message.
+bool HasErrno(const IOStatus& status, int error) {
+  return !status.ok() && status.getState() != nullptr &&
+         std::string_view(status.getState()).ends_with(std::generic_category().message(error));
+}
+
+bool IsUnavailableOperation(const IOStatus& status) {
+  return std::ranges::any_of(kUnavailableErrors,
+                             [&status](int error) { return HasErrno(status, error); });
+}
+
 IOStatus AsFullDisk(IOStatus status) {
   if (status.ok() || status.getState() == nullptr) return status;
-  static const std::string over_quota = std::generic_category().message(EDQUOT);
-  if (std::string_view(status.getState()).ends_with(over_quota)) {
+  if (HasErrno(status, EDQUOT)) {
     status = IOStatus::NoSpace(status.getState());
     status.SetRetryable(true);
   }
@@ -26,7 +38,7 @@ IOStatus AsFullDisk(IOStatus status) {
   return status;
 }
 
-class QuotaFile final : public rocksdb::FSWritableFileOwnerWrapper {
+class TranslatingFile final : public rocksdb::FSWritableFileOwnerWrapper {
  public:
   using FSWritableFileOwnerWrapper::FSWritableFileOwnerWrapper;
 
@@ -52,24 +64,25 @@ class QuotaFile final : public rocksdb::FSWritableFileOwnerWrapper {
   }
   IOStatus RangeSync(std::uint64_t offset, std::uint64_t bytes, const IOOptions& options,
                      IODebugContext* debug) override {
-    return AsFullDisk(target()->RangeSync(offset, bytes, options, debug));
+    const IOStatus status = target()->RangeSync(offset, bytes, options, debug);
+    return IsUnavailableOperation(status) ? Sync(options, debug) : AsFullDisk(status);
   }
   IOStatus Close(const IOOptions& options, IODebugContext* debug) override {
     return AsFullDisk(target()->Close(options, debug));
   }
 };
 
-class QuotaFileSystem final : public rocksdb::FileSystemWrapper {
+class TranslatingFileSystem final : public rocksdb::FileSystemWrapper {
  public:
   using FileSystemWrapper::FileSystemWrapper;
 
-  const char* Name() const override { return "quorate.Quota"; }
+  const char* Name() const override { return "quorate.TranslatedErrors"; }
 
   IOStatus NewWritableFile(const std::string& name, const rocksdb::FileOptions& options,
                            std::unique_ptr<rocksdb::FSWritableFile>* file,
                            IODebugContext* debug) override {
     IOStatus status = AsFullDisk(target()->NewWritableFile(name, options, file, debug));
-    if (status.ok()) *file = std::make_unique<QuotaFile>(std::move(*file));
+    if (status.ok()) *file = std::make_unique<TranslatingFile>(std::move(*file));
     return status;
   }
   // Directory entries need space too.
@@ -79,7 +92,9 @@ class QuotaFileSystem final : public rocksdb::FileSystemWrapper {
   }
   IOStatus LinkFile(const std::string& from, const std::string& to, const IOOptions& options,
                     IODebugContext* debug) override {
-    return AsFullDisk(target()->LinkFile(from, to, options, debug));
+    const IOStatus status = target()->LinkFile(from, to, options, debug);
+    if (IsUnavailableOperation(status)) return IOStatus::NotSupported(status.getState());
+    return AsFullDisk(status);
   }
   IOStatus RenameFile(const std::string& from, const std::string& to, const IOOptions& options,
                       IODebugContext* debug) override {
@@ -89,9 +104,9 @@ class QuotaFileSystem final : public rocksdb::FileSystemWrapper {
 
 }  // namespace
 
-std::shared_ptr<rocksdb::FileSystem> WithQuotaAsNoSpace(
+std::shared_ptr<rocksdb::FileSystem> WithTranslatedErrors(
     const std::shared_ptr<rocksdb::FileSystem>& files) {
-  return std::make_shared<QuotaFileSystem>(files);
+  return std::make_shared<TranslatingFileSystem>(files);
 }
 
 std::uint64_t NoSpaceErrorsOnThisThread() {
