@@ -33,7 +33,7 @@ class OneNode(Programs):
         self.program(
             "quorate-convert",
             f"{directory}/snapshot.db {directory}/backup --force --verbose --cluster-id 7 --json"
-            " --accept-corrupt-alarm",
+            " --accept-corrupt-alarm --accept-missing-writes",
             fields="backup bytes cluster revision term floor changes keys leases users roles access_control"
             " abort_bump warnings problems error",
         )

@@ -48,6 +48,14 @@ class Conversion(EtcdTest):
         self.assertEqual(list(self.backup.parent.iterdir()), [] if code else [self.backup])
         return report
 
+    def check_missing_writes(self, source, reason):
+        """Returns the report of the conversion that accepts the loss."""
+        error = self.convert(source, code=FAILED)["error"]
+        self.assertRegex(error, f"may lack acknowledged writes: .*{reason}.*--accept-missing-writes")
+        report = self.convert(source, "--accept-missing-writes")
+        self.assertIn(reason, report["warnings"][0])
+        return report
+
     def restore(self, size=1):
         self.cluster = Cluster(size, flags=("--restore", str(self.backup)))
         self.addCleanup(self.cluster.stop)
@@ -175,12 +183,82 @@ class RealFiles(Conversion):
             etcd.buckets["meta"] = {b"consistent_index": struct.pack(">Q", 6), **meta}
             (data / "member/snap/db").write_bytes(etcd.encode())
             (data / "member/wal" / leftover).touch()
-            self.assertIn("behind etcd's write-ahead log", self.convert(data, code=FAILED)["error"])
-        data = self.directory / "3.4/data"
-        (data / "member/wal/0.tmp").unlink()
-        self.assertIn("another member", self.convert(data)["warnings"][0])
-        shutil.rmtree(data / "member/wal")
-        self.assertIn("no readable log", self.convert(data)["warnings"][0])
+            self.check_missing_writes(data, "behind etcd's write-ahead log")
+
+    def test_the_only_member_needs_no_clean_stop_and_its_database_can_be_copied(self):
+        for version in ("3.4", "3.5"):
+            data = self.unpack(version)[0] / "data"
+            self.assertEqual(self.convert((data / "member/snap/db").read_bytes())["revision"], 7)
+        (data / "member/wal/0.tmp").touch()
+        self.assertEqual(self.convert(data)["revision"], 7)
+
+    def test_a_missing_or_linked_log(self):
+        member = self.unpack("3.5")[0] / "data/member"
+        wal, snap = ((member / name).rename(self.directory / f"other-{name}") for name in ("wal", "snap"))
+        (member / "snap").symlink_to(snap)
+        for source in (member.parent, member, member / "snap", member / "snap/./db"):
+            self.check_missing_writes(source, "no readable log")
+        (member / "wal").symlink_to(wal)
+        self.convert(member.parent)
+        segment = next(wal.glob("*.wal"))
+        whole = segment.read_bytes()
+        for damaged, reason in (
+            (whole[:1001], "damaged"),
+            (whole.replace(b"gone", b"lost"), "damaged"),
+            (b"", "no readable log"),
+        ):
+            segment.write_bytes(damaged)
+            self.check_missing_writes(member.parent, reason)
+
+
+class LastLeader(Conversion):
+    """The directories of member 1 of three, whose database has applied index 9."""
+
+    def member(self, *records, removed=(), crashed=False):
+        data, etcd = Path(tempfile.mkdtemp(dir=self.directory)), EtcdBuilder()
+        etcd.buckets["meta"] = {b"consistent_index": struct.pack(">Q", 9), b"term": struct.pack(">Q", 2)}
+        etcd.buckets["members"] = {name: b"{}" for name in (b"1", b"7", b"a")}
+        etcd.buckets["members_removed"] = {name: b"removed" for name in removed}
+        log = wal_segment(("METADATA", "WalMetadata", {"member_id": 1, "cluster_id": 5}), *records)
+        files = {"snap/db": etcd.encode(), f"wal/{0:016x}-{0:016x}.wal": log, **({"wal/0.tmp": b""} if crashed else {})}
+        for path, content in files.items():
+            (data / "member" / path).parent.mkdir(parents=True, exist_ok=True)
+            (data / "member" / path).write_bytes(content)
+        return data
+
+    def voted(self, term, member, commit=9):
+        return "STATE", "WalState", {"term": term, "vote": member, "commit": commit}
+
+    def entry(self, index=9):
+        return "ENTRY", "WalEntry", {"term": 2, "index": index, "data": b"request"}
+
+    def test_a_leader_that_has_lost_its_majority_and_has_uncommitted_requests(self):
+        led = self.voted(2, 1), self.entry()
+        for later in ((), (self.voted(3, 1),), (self.entry(10), self.entry(11), self.voted(3, 1))):
+            self.assertEqual(self.convert(self.member(*led, *later, removed=[b"b"]))["warnings"], [])
+
+    def test_followers(self):
+        for name, records in {
+            "it voted for the leader": (self.voted(2, 7), self.entry()),
+            "it has uncommitted requests": (self.voted(2, 7), self.entry(), self.entry(10)),
+            "it has campaigned alone": (self.voted(2, 7), self.entry(), self.voted(3, 1)),
+            "it has transferred its leadership": (self.voted(2, 1), self.entry(), self.voted(3, 7)),
+            "it has only received a snapshot": (self.voted(2, 0), ("SNAPSHOT", "WalSnapshot", {"index": 9})),
+        }.items():
+            with self.subTest(name):
+                self.check_missing_writes(self.member(*records), "was a follower")
+
+    def test_leaders_that_may_lack_writes(self):
+        led = self.voted(2, 1), self.entry()
+        self.check_missing_writes(self.member(*led, removed=[b"1"]), "removed")
+        self.check_missing_writes(self.member(*led, crashed=True), "crash")
+        self.check_missing_writes(self.member(*led, self.entry(10), self.voted(2, 1, commit=10)), "behind")
+        self.check_missing_writes(self.member(self.voted(2, 1), self.entry(8)), "damaged")
+
+    def test_only_a_snapshot_needs_no_log(self):
+        database = (self.member() / "member/snap/db").read_bytes()
+        self.check_missing_writes(database, "without the log")
+        self.convert(with_trailer(database))
 
 
 class RestoredCluster(Conversion):
@@ -357,9 +435,7 @@ class UnusualInput(Conversion):
         for size, page in ((1024, 0), (16384, 1), (65536, 0)):
             data = bytearray(self.example(size))
             data[page * size : page * size + 40] = bytes(40)
-            report = self.convert(bytes(data))
-            self.assertEqual(report["keys"], 16)
-            self.assertIn("meta page", report["warnings"][0])
+            self.assertEqual(self.check_missing_writes(bytes(data), "meta page")["keys"], 16)
 
     def test_damage(self):
         whole = self.example()
@@ -425,25 +501,6 @@ class UnusualInput(Conversion):
         self.assertEqual(warnings(128, 1000), "[]")
         self.assertRegex(warnings(129, 1), "revision 2 is a transaction of 129 puts.*--etcd-max-txn-ops")
         self.assertIn("over 1.5 MiB", warnings(2, 1 << 20))
-
-    def test_a_followers_directory(self):
-        def warns(*records):
-            data, etcd = self.directory / "data/member", EtcdBuilder()
-            etcd.buckets["meta"] = {b"consistent_index": struct.pack(">Q", 9)}
-            for path, content in (("snap/db", etcd.encode()), (f"wal/{0:016x}-{0:016x}.wal", wal_segment(*records))):
-                (data / path).parent.mkdir(parents=True, exist_ok=True)
-                (data / path).write_bytes(content)
-            return "was a follower" in str(self.convert(data.parent)["warnings"])
-
-        def voted(term, member):
-            return "STATE", "WalState", {"term": term, "vote": member}
-
-        own, entry = ("METADATA", "WalMetadata", {"member_id": 1, "cluster_id": 5}), ("ENTRY", "WalEntry", {"term": 2})
-        self.assertFalse(warns(own, voted(2, 1), entry))
-        self.assertFalse(warns(own, voted(2, 1), entry, voted(3, 1)), "the leader has lost its majority")
-        self.assertTrue(warns(own, voted(2, 7), entry))
-        self.assertTrue(warns(own, voted(2, 7), entry, voted(3, 1)), "the follower has campaigned alone")
-        self.assertTrue(warns(own, voted(2, 1), entry, voted(3, 7)), "the leader has handed over")
 
     def test_all_problems_are_listed(self):
         etcd = EtcdBuilder()

@@ -2,9 +2,11 @@
 
 #include <chrono>
 #include <filesystem>
+#include <optional>
 #include <random>
 #include <system_error>
 #include <utility>
+#include <vector>
 
 #include "client/common/scratch_directory.h"
 #include "storage/files/backup.h"
@@ -15,6 +17,7 @@
 #include "tools/common/progress.h"
 #include "tools/common/replaced_file.h"
 #include "tools/convert/derived_id.h"
+#include "tools/convert/missing_writes.h"
 
 namespace quorate::convert {
 namespace {
@@ -43,10 +46,25 @@ Status CheckOutput(storage::FileSystem& files, const ConvertOptions& options, co
   return tools::BackupFile::Check(files, options.backup, options.force);
 }
 
+Status CheckComplete(const ConvertOptions& options, const Input& input,
+                     std::vector<std::string>& warnings) {
+  const std::optional<MissingWrites> missing = FindMissingWrites(input);
+  if (!missing) return {};
+  const std::string finding = (input.path == "-" ? "stdin" : input.path) +
+                              " may lack acknowledged writes: " + missing->reason;
+  if (!options.accept_missing_writes) {
+    return Fail(ErrorCode::kCorrupt, finding + ". " + missing->remedy +
+                                         ". To accept the loss, pass --accept-missing-writes. See "
+                                         "docs/guides/moving-from-etcd.md");
+  }
+  warnings.push_back(finding);
+  return {};
+}
+
 Status ChooseClusterId(const ConvertOptions& options, const Input& input, ConvertReport& report) {
   report.cluster_id = options.cluster_id != 0 ? options.cluster_id : input.wal.cluster_id;
   if (report.cluster_id != 0) return {};
-  const Result<std::uint64_t> derived = DeriveClusterId(input.database);
+  const Result<std::uint64_t> derived = DeriveClusterId(input.database, input.meta);
   if (!derived) return Forward(derived);
   report.cluster_id = *derived != 0 ? *derived : RandomId();
   report.survey.warnings.emplace_back(
@@ -121,8 +139,11 @@ Status Convert(const ConvertOptions& options, ConvertReport& report) {
   const Result<Input> input = OpenEtcdInput(*files, options.input, options.verbose);
   if (!input) return Forward(input);
   QUORATE_RETURN_IF_ERROR(CheckOutput(*files, options, *input));
+  std::vector<std::string> accepted;
+  QUORATE_RETURN_IF_ERROR(CheckComplete(options, *input, accepted));
   Result<Survey> survey = SurveyInput(*input, options.accept_corrupt_alarm, options.verbose);
   if (!survey) return Forward(survey);
+  survey->warnings.insert(survey->warnings.begin(), accepted.begin(), accepted.end());
   report.survey = std::move(*survey);
   if (!report.survey.problems.empty()) {
     return Fail(ErrorCode::kCorrupt,

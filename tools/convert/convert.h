@@ -3,6 +3,7 @@
 //   convert.h        this file: the whole conversion; main.cc is its command line
 //   input.h          opens and checks the input
 //   bolt_reader.h, etcd_file.h, wal_reader.h   parse it
+//   missing_writes.h rejects data that may lack acknowledged writes
 //   survey.h         the first pass, with request_survey.h, and access_rows.h for users and roles
 //   derived_id.h     the cluster ID of a snapshot
 //   state_writer.h   the second pass
@@ -24,6 +25,7 @@ struct ConvertOptions {
   std::uint64_t cluster_id = 0;  // 0: take it from the input
   bool force = false;
   bool accept_corrupt_alarm = false;
+  bool accept_missing_writes = false;
   bool verbose = false;
 };
 

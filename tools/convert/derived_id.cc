@@ -2,7 +2,6 @@
 
 #include <openssl/sha.h>
 
-#include <charconv>
 #include <nlohmann/json.hpp>
 #include <set>
 #include <string>
@@ -35,16 +34,10 @@ bool IsInitialMember(std::uint64_t id, std::string_view stored) {
   return HashToId(text + "etcd-cluster") == id;
 }
 
-std::uint64_t ParseMemberId(std::string_view hex) {
-  std::uint64_t id = 0;
-  std::from_chars(hex.data(), hex.data() + hex.size(), id, 16);
-  return id;
-}
-
 }  // namespace
 
 // Removed members are assumed to have been initial ones.
-Result<std::uint64_t> DeriveClusterId(const BoltReader& file) {
+Result<std::uint64_t> DeriveClusterId(const BoltReader& file, const EtcdMeta& meta) {
   std::set<std::uint64_t> initial;
   std::set<std::uint64_t> others;
   const auto add_member = [&](std::string_view name, std::string_view stored) {
@@ -54,11 +47,7 @@ Result<std::uint64_t> DeriveClusterId(const BoltReader& file) {
   };
   QUORATE_RETURN_IF_ERROR(file.ForEach(etcd_format::kMembersBucket, add_member));
   if (initial.empty()) initial.swap(others);
-  const auto add_removed = [&](std::string_view name, std::string_view /*stored*/) {
-    initial.insert(ParseMemberId(name));
-    return Status();
-  };
-  QUORATE_RETURN_IF_ERROR(file.ForEach(etcd_format::kRemovedMembersBucket, add_removed));
+  initial.insert(meta.removed_members.begin(), meta.removed_members.end());
   std::string ids;
   for (const std::uint64_t id : initial) ids += etcd_format::EncodeNumber(id);
   return ids.empty() ? 0 : HashToId(ids);

@@ -1,6 +1,7 @@
 #include "tools/convert/etcd_file.h"
 
 #include <algorithm>
+#include <charconv>
 #include <optional>
 
 #include "src/etcd_format/schema.h"
@@ -21,7 +22,21 @@ storage::RecordHead HeadOf(const etcd_format::stored::KeyValue& pair) {
           .lease = static_cast<std::uint64_t>(pair.lease())};
 }
 
+Status ReadMemberIds(const BoltReader& file, std::string_view bucket,
+                     std::set<std::uint64_t>& ids) {
+  return file.ForEach(bucket, [&](std::string_view name, std::string_view /*stored*/) {
+    ids.insert(ParseMemberId(name));
+    return Status();
+  });
+}
+
 }  // namespace
+
+std::uint64_t ParseMemberId(std::string_view hex) {
+  std::uint64_t id = 0;
+  std::from_chars(hex.data(), hex.data() + hex.size(), id, 16);
+  return id;
+}
 
 Result<EtcdMeta> ReadEtcdMeta(const BoltReader& file) {
   EtcdMeta meta;
@@ -49,6 +64,9 @@ Result<EtcdMeta> ReadEtcdMeta(const BoltReader& file) {
     return {};
   };
   QUORATE_RETURN_IF_ERROR(file.ForEach(etcd_format::kAlarmBucket, read_alarm));
+  QUORATE_RETURN_IF_ERROR(ReadMemberIds(file, etcd_format::kMembersBucket, meta.members));
+  QUORATE_RETURN_IF_ERROR(
+      ReadMemberIds(file, etcd_format::kRemovedMembersBucket, meta.removed_members));
   return meta;
 }
 

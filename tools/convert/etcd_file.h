@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <set>
 #include <string>
 #include <string_view>
 
@@ -18,8 +19,13 @@ struct EtcdMeta {
   std::uint64_t compacted = 0;                  // includes a compaction that has not finished
   std::string storage_version;                  // empty before etcd 3.6
   std::optional<std::uint64_t> corrupt_member;  // named by a CORRUPT alarm
+  std::set<std::uint64_t> members;
+  std::set<std::uint64_t> removed_members;
 };
 Result<EtcdMeta> ReadEtcdMeta(const BoltReader& file);
+
+// Parses a key of the buckets of members.
+std::uint64_t ParseMemberId(std::string_view hex);
 
 // A put or a deletion. The views are valid only during the visit.
 struct EtcdChange {

@@ -5,6 +5,7 @@
 
 #include <cerrno>
 #include <filesystem>
+#include <optional>
 #include <system_error>
 #include <utility>
 
@@ -106,26 +107,18 @@ Status VerifyTrailer(const storage::File& file, bool verbose) {
   return {};
 }
 
-// etcd writes its database about 100 ms after it acknowledges a request. Version 3.4 does not
-// record the index of a request that changes nothing, so there only a crash counts.
-Result<WalSummary> ReadWalOf(storage::FileSystem& files, const std::string& path,
-                             const EtcdMeta& meta) {
+// Returns where the log belongs, if the database is in a data directory. Either may be a link.
+std::optional<std::filesystem::path> LocateWal(const std::string& path) {
   std::error_code error;
-  const std::filesystem::path database = std::filesystem::canonical(path, error);
-  const std::filesystem::path directory = database.parent_path().parent_path() / "wal";
-  if (!database.string().ends_with("/snap/db") ||
-      !std::filesystem::is_directory(directory, error)) {
-    return WalSummary();
+  std::optional<std::filesystem::path> directory;
+  for (const std::filesystem::path& database :
+       {std::filesystem::canonical(path, error),
+        std::filesystem::absolute(path, error).lexically_normal()}) {
+    if (!database.string().ends_with("/snap/db")) continue;
+    directory = database.parent_path().parent_path() / "wal";
+    if (std::filesystem::is_directory(*directory, error)) break;
   }
-  Result<WalSummary> wal = ReadWal(files, directory, meta.applied_index);
-  if (!wal || wal->first_unapplied == 0) return wal;
-  const bool lacks_committed = meta.term != 0 && wal->first_unapplied <= wal->commit;
-  if (!wal->crashed && !lacks_committed) return wal;
-  return Fail(ErrorCode::kCorrupt,
-              path + " is behind etcd's write-ahead log, and may lack acknowledged writes" +
-                  (wal->crashed ? ": wal/*.tmp is left from a crash" : "") +
-                  ". Start a majority of etcd's members, and take a snapshot. To accept the loss, "
-                  "convert a copy of that file alone");
+  return directory;
 }
 
 }  // namespace
@@ -142,9 +135,17 @@ Result<Input> OpenEtcdInput(storage::FileSystem& files, const std::string& path,
   QUORATE_RETURN_IF_ERROR(VerifyTrailer(**file, verbose));
   const Result<EtcdMeta> meta = ReadEtcdMeta(*database);
   if (!meta) return Forward(meta);
-  const Result<WalSummary> wal = ReadWalOf(files, *found, *meta);
+  const Result<std::uint64_t> size = (*file)->Size();
+  if (!size) return Forward(size);
+  const std::optional<std::filesystem::path> log = LocateWal(*found);
+  std::error_code ignored;
+  const Result<WalSummary> wal = log && std::filesystem::is_directory(*log, ignored)
+                                     ? ReadWal(files, *log, meta->applied_index)
+                                     : WalSummary();
   if (!wal) return Forward(wal);
-  return Input{*found, *lock, std::move(*file), *database, *meta, *wal};
+  InputForm form = log ? InputForm::kDirectory : InputForm::kDatabase;
+  if (etcd_format::HasTrailer(*size)) form = InputForm::kSnapshot;
+  return Input{*found, form, *lock, std::move(*file), *database, *meta, *wal};
 }
 
 }  // namespace quorate::convert

@@ -12,8 +12,15 @@
 
 namespace quorate::convert {
 
+enum class InputForm {
+  kSnapshot,   // ends with a checksum
+  kDirectory,  // the database is in a member's data directory
+  kDatabase,   // a copy of that file alone
+};
+
 struct Input {
-  std::string path;                 // of the database
+  std::string path;  // of the database
+  InputForm form;
   std::shared_ptr<std::FILE> lock;  // keeps etcd from starting on it
   std::unique_ptr<storage::File> file;
   BoltReader database;

@@ -117,12 +117,14 @@ int Main(int argc, char** argv) {
   app.add_flag("--force", options.force, "Overwrite an existing backup");
   app.add_flag("--accept-corrupt-alarm", options.accept_corrupt_alarm,
                "Convert although etcd has found that its members' data differs");
+  app.add_flag("--accept-missing-writes", options.accept_missing_writes,
+               "Convert although the data may lack acknowledged writes, as a follower's may");
   app.add_flag("--json", json, "Print the result as one JSON object");
   app.add_flag("-v,--verbose", options.verbose, "Show progress even if stderr is not a terminal");
   app.footer(
       "Keeps keys, revisions, history, leases, users, roles and the cluster ID. Anything that\n"
       "cannot be converted is listed, and nothing is written then.\n"
-      "Exit codes: 0 ok, 1 damaged, locked or unconvertible data, 2 usage error.\n"
+      "Exit codes: 0 ok, 1 damaged, incomplete, locked or unconvertible data, 2 usage error.\n"
       "Examples:\n"
       "  quorate-convert /var/lib/etcd etcd.backup\n"
       "  quorate-convert snapshot.db etcd.backup --cluster-id 14841639068965178418\n"

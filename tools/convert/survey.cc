@@ -121,22 +121,6 @@ void SurveyFormat(const Input& input, Survey& survey) {
     survey.problems.push_back("the storage version is " + QuoteKey(version) +
                               ", and only 3.4 to 3.7 are supported. See `etcdutl migrate`");
   }
-  if (input.wal.first_unapplied != 0) {
-    survey.warnings.emplace_back(
-        "etcd's log ends with requests that are not in its database. Unless this member was the "
-        "leader and stopped last, another member may have newer data");
-  } else if (input.wal.was_follower()) {
-    survey.warnings.emplace_back(
-        "this member was a follower when it stopped, so it may lack the last writes. Convert the "
-        "directory of the leader, which must stop last");
-  } else if (input.wal.cluster_id == 0 && input.path.ends_with("snap/db")) {
-    survey.warnings.emplace_back(
-        "there is no readable log in member/wal. If etcd crashed, its last writes may be missing");
-  }
-  if (input.database.torn()) {
-    survey.warnings.emplace_back(
-        "one meta page is damaged, so etcd's last writes may be missing. Check the revision");
-  }
 }
 
 void SurveyAlarms(const EtcdMeta& meta, bool accept_corrupt, Survey& survey) {

@@ -41,10 +41,13 @@ void Summarize(const WalRecord& record, std::uint64_t applied, WalSummary& summa
     if (state.ParseFromString(record.data())) NoteState(state, summary);
   } else if (record.type() == WalRecord::SNAPSHOT) {
     etcd_format::stored::WalSnapshot snapshot;
-    if (snapshot.ParseFromString(record.data())) NoteUnapplied(snapshot.index(), applied, summary);
+    if (!snapshot.ParseFromString(record.data())) return;
+    summary.last_index = std::max(summary.last_index, snapshot.index());
+    NoteUnapplied(snapshot.index(), applied, summary);
   } else if (record.type() == WalRecord::ENTRY) {
     etcd_format::stored::WalEntry entry;
     if (!entry.ParseFromString(record.data())) return;
+    summary.last_index = entry.index();
     summary.last_entry_term = entry.term();
     // An entry replaces those at and after its index.
     if (entry.index() <= summary.first_unapplied) summary.first_unapplied = 0;
@@ -53,7 +56,8 @@ void Summarize(const WalRecord& record, std::uint64_t applied, WalSummary& summa
 }
 
 // Each record follows a word whose low 56 bits are its length, and is padded to whole words.
-Status ReadSegment(const storage::File& file, std::uint64_t applied, WalSummary& summary) {
+// Returns false at an invalid record.
+Result<bool> ReadSegment(const storage::File& file, std::uint64_t applied, WalSummary& summary) {
   constexpr std::uint64_t kWord = 8;
   const Result<std::uint64_t> size = file.Size();
   if (!size) return Forward(size);
@@ -62,14 +66,15 @@ Status ReadSegment(const storage::File& file, std::uint64_t applied, WalSummary&
   for (std::uint64_t offset = 0;;) {
     const Result<std::string> word = file.Read(offset, kWord);
     if (!word) return Forward(word);
-    if (word->size() < kWord) return {};
+    if (word->size() < kWord) return word->find_first_not_of('\0') == std::string::npos;
     const std::uint64_t length = storage::LoadInt<std::uint64_t>(*word) & (UINT64_MAX >> 8);
-    if (length == 0 || length > std::min(*size, kMaxWalRecordBytes)) return {};
+    if (length == 0) return true;
+    if (length > std::min(*size, kMaxWalRecordBytes)) return false;
     const Result<std::string> bytes = file.Read(offset + kWord, length);
     if (!bytes) return Forward(bytes);
-    if (!record.ParseFromString(*bytes)) return {};
+    if (!record.ParseFromString(*bytes)) return false;
     crc = record.type() == WalRecord::CRC ? record.crc() : storage::Crc32c(record.data(), crc);
-    if (crc != record.crc()) return {};
+    if (crc != record.crc()) return false;
     Summarize(record, applied, summary);
     offset += kWord + (length + kWord - 1) / kWord * kWord;
   }
@@ -102,8 +107,11 @@ Result<WalSummary> ReadWal(storage::FileSystem& files, const std::string& direct
   for (const std::string& path : segments) {
     const auto file = files.Open(path, storage::OpenMode::kReadOnly);
     if (!file) return Forward(file);
-    QUORATE_RETURN_IF_ERROR(ReadSegment(**file, applied, summary));
+    const Result<bool> valid = ReadSegment(**file, applied, summary);
+    if (!valid) return Forward(valid);
+    if (!*valid) summary.incomplete = true;
   }
+  if (summary.last_index != 0 && summary.last_index < applied) summary.incomplete = true;
   return summary;
 }
 

@@ -17,17 +17,16 @@ struct WalSummary {
   // The index of the first request or installed snapshot that the database lacks, or 0.
   std::uint64_t first_unapplied = 0;
   bool crashed = false;
+  bool incomplete = false;  // it has an invalid record, or ends before the database does
   std::uint64_t member_id = 0;
+  std::uint64_t last_index = 0;  // of an entry or a snapshot
   std::uint64_t last_entry_term = 0;
   // The first of the latest terms in which the member voted for itself, or 0.
   std::uint64_t own_votes_since = 0;
 
-  // A leader that loses its majority keeps voting for itself. A follower does so only in terms that
-  // have no entries.
-  bool was_follower() const {
-    return member_id != 0 && last_entry_term != 0 &&
-           (own_votes_since == 0 || own_votes_since > last_entry_term);
-  }
+  // A leader that loses its majority keeps voting for itself. A follower does so in terms that have
+  // no entries, and in an election that it loses, which the log cannot tell from one that it wins.
+  bool was_follower() const { return own_votes_since == 0 || own_votes_since > last_entry_term; }
 };
 
 // `applied` is the database's log index. A segment is read up to its first invalid record.
