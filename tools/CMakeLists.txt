@@ -5,7 +5,7 @@ quorate_library(quorate_tools
   auth/users_and_roles.cc
   backup/backup.cc backup/backup_file.cc backup/backup_series.cc backup/backup_source.cc
   backup/directory_lock.cc backup/read_back.cc
-  bench/bench.cc bench/load.cc bench/watch_load.cc bench/workload.cc
+  bench/bench.cc bench/load.cc bench/watch_load.cc bench/workload.cc bench/written_keys.cc
   cluster/freeze.cc cluster/leader_transfer.cc cluster/member_change.cc cluster/member_format.cc cluster/member_join.cc
   cluster/member_links.cc
   cluster/expect_backups.cc cluster/global.cc cluster/membership.cc cluster/status.cc
@@ -20,11 +20,11 @@ quorate_library(quorate_tools
   import/consul.cc import/csv.cc import/csv_reader.cc import/debian.cc import/detection.cc import/dump_check.cc import/env.cc
   import/etcd.cc import/etcd_v2.cc import/format.cc import/import.cc import/json.cc import/json_input.cc import/json_plain.cc
   import/json_stream_reader.cc import/lines.cc import/properties.cc import/record_sink.cc import/redis.cc import/report.cc
-  import/base64_evidence.cc import/source.cc
+  import/base64_evidence.cc import/source.cc import/ttl.cc
   kv/change_command.cc kv/child.cc kv/deferred_suspension.cc kv/delete_range.cc kv/explain.cc kv/get.cc kv/lock.cc kv/scan.cc
   kv/transaction_text.cc kv/txn.cc kv/watch.cc
   kv/descendants.cc kv/elect.cc kv/history.cc kv/lease.cc kv/lock_holder.cc kv/range_text.cc kv/supervised_command.cc
-  kv/delete_batch.cc kv/delete_output.cc kv/writes.cc
+  kv/delete_batch.cc kv/delete_output.cc kv/lock_deadline.cc kv/writes.cc
   trace/logs.cc trace/merged_logs.cc trace/trace.cc
   verify/check.cc verify/digest.cc verify/report.cc verify/row_names.cc verify/verify.cc
   HEADERS <nlohmann/json.hpp> <quorate/client.h>)

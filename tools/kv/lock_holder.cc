@@ -12,6 +12,7 @@
 
 #include "client/common/quantity.h"
 #include "tools/common/output.h"
+#include "tools/kv/lock_deadline.h"
 #include "tools/kv/supervised_command.h"
 
 namespace quorate::tools {
@@ -129,17 +130,19 @@ ExitCode CommandLock::RunCommand() {
   const std::string token = std::to_string(fencing_token());
   if (settings_.verbose)
     PrintError("holding " + Escape(arguments_.name) + ", fencing token " + token);
+  LockDeadline deadline(lock_);
   SupervisedCommand command(interrupt_, arguments_.command, "QUORATE_FENCING_TOKEN", token);
   if (!command.started()) {
     PrintError("cannot start a process");
     return kExitOther;
   }
+  command.SetDeadline([&] { return deadline.ExpiryIsNear(); });
   bool lost = false;
-  command.Wait([&] { return lost = lock_.lost(); });
+  command.Wait([&] { return lost = deadline.Lost(); });
   // A command that exits by itself may have started a service on purpose.
   if (lost || interrupt_.raised() || command.killed_by_signal()) {
-    StopCommand(command);
-    lost = lost || lock_.lost();
+    StopCommand(command, deadline);
+    lost = deadline.Lost();
   }
   // A full or closed stderr could block or end this process, so the command is stopped first.
   if (lost) PrintError(LostMessage() + ", terminating the command");
@@ -151,7 +154,7 @@ ExitCode CommandLock::RunCommand() {
 }
 
 // Only a command that was asked to stop may take its time. One that crashed needs a successor.
-void CommandLock::StopCommand(SupervisedCommand& command) {
+void CommandLock::StopCommand(SupervisedCommand& command, LockDeadline& deadline) {
   const auto notice_at = std::chrono::steady_clock::now() + kSlowStopNoticeDelay;
   bool noticed = false;
   const auto must_end = [&] {
@@ -159,11 +162,11 @@ void CommandLock::StopCommand(SupervisedCommand& command) {
       PrintError("waiting for the command's processes to stop. A second signal kills them");
       noticed = true;
     }
-    return lock_.lost() || !interrupt_.raised();
+    return deadline.Lost() || !interrupt_.raised();
   };
   if (command.Stop(SIGTERM, must_end)) return;
   PrintError("some processes of the command could not be killed");
-  while (!command.AllEnded() && !lock_.lost()) std::this_thread::sleep_for(kHoldCheckInterval);
+  while (!command.AllEnded() && !deadline.Lost()) std::this_thread::sleep_for(kHoldCheckInterval);
 }
 
 ExitCode CommandLock::HoldUntilSignal() {

@@ -13,6 +13,7 @@
 
 namespace quorate::tools {
 
+class LockDeadline;
 class SupervisedCommand;
 
 struct HoldArguments {
@@ -46,7 +47,7 @@ class CommandLock {
   void ReportWait(const LockHolder& holder);
   std::string Describe(const LockHolder& holder) const;
   std::string LostMessage() const;
-  void StopCommand(SupervisedCommand& command);
+  void StopCommand(SupervisedCommand& command, LockDeadline& deadline);
   void Release();
 
   const Kind kind_;

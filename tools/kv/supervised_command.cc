@@ -12,7 +12,7 @@ namespace {
 // The interval between checks of the command doubles between these, as most commands are short.
 constexpr std::chrono::microseconds kFirstCommandPoll{100};
 constexpr std::chrono::microseconds kMaxCommandPoll{5000};
-// The time before SIGKILL for a command that must end. A lock's next holder may already run.
+// The longest time before SIGKILL for a command that must end.
 constexpr std::chrono::seconds kCommandStopTime{1};
 // Limits the wait for processes that cannot be killed, such as those of another user.
 constexpr std::chrono::seconds kCommandKillTime{1};
@@ -59,14 +59,15 @@ void SupervisedCommand::Wait(const Condition& must_end) {
   if (Interrupt::arrived()) {
     PollCommand([this] { return interrupt_.raised(); });
   } else if (status == 128 + SIGINT || status == 128 + SIGTERM) {
-    PollCommandFor(kSignalDeliveryTime, [this] { return interrupt_.raised(); });
+    PollCommandFor(kSignalDeliveryTime, [&] { return interrupt_.raised() || must_end(); });
   }
 }
 
 bool SupervisedCommand::Stop(int signal, const Condition& must_end) {
-  SignalAll(signal);
+  if (!overdue_()) SignalAll(signal);
   const auto wait_is_over = [&] {
-    SuspendIfRequested();
+    if (!overdue_()) SuspendIfRequested();
+    if (overdue_()) return true;
     if (CommandEnded()) SignalNewOrphans(signal);
     return AllEnded() || interrupt_.repeated();
   };
@@ -132,6 +133,7 @@ void SupervisedCommand::SuspendIfRequested() {
     ::kill(pid, ::getpgid(pid) == ::getpgrp() ? SIGTSTP : SIGSTOP);
   }
   DeferredSuspension::Suspend();
+  if (overdue_()) return;
   for (const pid_t pid : descendants_.All()) ::kill(pid, SIGCONT);
   if (GroupExists()) ::kill(-child_.pid(), SIGCONT);
 }

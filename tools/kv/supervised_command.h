@@ -5,6 +5,7 @@
 #include <functional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "tools/common/interrupt.h"
@@ -31,6 +32,9 @@ class SupervisedCommand {
   bool killed_by_signal() const { return child_.killed_by_signal(); }
   int ExitStatus() { return child_.Ended().value_or(128 + SIGKILL); }
 
+  // Once `overdue` holds, Stop() kills without delay, and suspended processes are not resumed. The
+  // condition must stay true, and must imply the `must_end` of the next two functions.
+  void SetDeadline(Condition overdue) { overdue_ = std::move(overdue); }
   // Waits until the command itself has ended, an interrupt arrives or `must_end` holds.
   void Wait(const Condition& must_end);
   // Sends `signal` to the command and all its descendants, and waits for their end. They are killed
@@ -49,6 +53,7 @@ class SupervisedCommand {
   DeferredSuspension suspension_;
   Descendants descendants_;  // precedes child_, which would otherwise count as an earlier child
   Child child_;
+  Condition overdue_ = [] { return false; };
   std::set<pid_t> signalled_;
   bool group_ended_ = false;  // Its ID may then be reused.
 };
