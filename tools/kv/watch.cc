@@ -117,7 +117,7 @@ class Watcher {
 
   // Returns the exit code if the watch ends in this page.
   std::optional<ExitCode> HandlePage(const ChangePage& page) {
-    WatchPosition reached = position_.value_or(WatchPosition{.token = page.next});
+    WatchPosition reached = position_.value_or(WatchPosition{.token = StartOf(page)});
     std::optional<ExitCode> code;
     for (std::size_t i = CountHandled(page); i < page.changes.size() && !code; ++i) {
       code = HandleChange(page.changes[i]);
@@ -131,6 +131,17 @@ class Watcher {
     if (!std::cout.flush()) return kExitOther;
     position_ = reached;
     return code;
+  }
+
+  static Token StartOf(const ChangePage& page) {
+    return page.changes.empty() ? page.next : TokenBefore(page, 0);
+  }
+
+  // Returns the position before the entry of the page's change number `i`.
+  static Token TokenBefore(const ChangePage& page, std::size_t i) {
+    return {.cluster_id = page.next.cluster_id,
+            .incarnation = page.next.incarnation,
+            .index = page.changes[i].revision - 1};
   }
 
   // Returns how many of the page's changes an earlier run has handled.
@@ -149,10 +160,9 @@ class Watcher {
       position = {.token = *token};
       return;
     }
-    const std::uint64_t before = page.changes[i].revision - 1;
-    position.handled = position.token.index == before ? position.handled + 1 : 1;
-    position.token = {
-        .cluster_id = page.next.cluster_id, .incarnation = page.next.incarnation, .index = before};
+    const Token before = TokenBefore(page, i);
+    position.handled = position.token.index == before.index ? position.handled + 1 : 1;
+    position.token = before;
   }
 
   // Returns an exit code if the change was not handled.
@@ -172,7 +182,7 @@ class Watcher {
     if (interrupt_.raised()) return kExitInterrupted;
     PrintError("the command exited with status " + std::to_string(*status) + " for index " +
                std::to_string(change.revision) + ", key " + Escape(change.key));
-    return std::nullopt;
+    return kExitOther;
   }
 
   // A temporary outage is retried, because the watch resumes without missing a change.
@@ -247,6 +257,7 @@ Command AddWatch(Syntax app) {
       "`quorate scan`. Changes arrive exactly once and in log order, even after a failover.\n"
       "--exec passes each change to the command on stdin, as one line of JSON. SIGINT, SIGTERM,\n"
       "SIGHUP and SIGQUIT reach the command and its descendants, which are killed a second later.\n"
+      "If the command fails, the watch exits with 1, and its position precedes that change.\n"
       "When the watch ends, it prints its position on stderr. --from continues exactly there for "
       "the\n"
       "same keys, also inside a transaction.\n"

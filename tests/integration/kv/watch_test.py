@@ -5,6 +5,7 @@ import http.client
 import os
 import pathlib
 import queue
+import re
 import signal
 import subprocess
 import tempfile
@@ -12,7 +13,7 @@ import threading
 import unittest
 
 import processes
-from support import INTERRUPTED, OK, REFUSED, ClusterTest
+from support import INTERRUPTED, OK, OTHER, REFUSED, ClusterTest
 
 PATIENCE = 30  # seconds until a missing line fails the test
 
@@ -164,6 +165,30 @@ class OneNode(WatchTest):
             keys.append(out.decode().split("\t")[2])
             position = err.decode().split("--from ")[1].strip()
         self.assertEqual(keys, [f"t/{name}" for name in "abcdef"])
+
+    def test_a_failed_command_stops_the_watch_before_its_change(self):
+        position = str(self.json("put", "elsewhere", "1")["index"])
+        self.transaction("put f/c 1", "put elsewhere 2", "put f/a 1", "put f/b 1")
+        self.expect(OK, "put", "f/d", "1")
+        self.transaction("put f/e 1", "put f/f 1")
+        everything = self.expect(OK, "watch", "f/", "--from", position, "--limit", "6", "--exec", "cat")
+        handled = b""
+        for key in re.findall(rb"f/[a-f]", everything):
+            for failure in "exit 3", "kill -9 $$":
+                command = f'read -r line; case $line in *{key.decode()}*) {failure};; esac; echo "$line"'
+                code, out, err = self.quorate("watch", "f/", "--from", position, "--exec", command)
+                self.assertEqual(code, OTHER, err)
+                handled += out
+                position = err.decode().split("--from ")[1].strip()
+        handled += self.expect(OK, "watch", "f/", "--from", position, "--limit", "1", "--exec", "cat")
+        self.assertEqual(handled, everything)
+
+    def test_a_command_that_fails_for_the_first_change_of_a_new_watch(self):
+        watcher, _, err = self.watch("n/", "--exec", "false")
+        self.transaction("put n/a 1", "put n/b 1")
+        self.assertEqual(watcher.wait(PATIENCE), OTHER)
+        position = err.until("--from ").split("--from ")[1]
+        self.assertIn(b"n/a", self.expect(OK, "watch", "n/", "--from", position, "--limit", "1"))
 
     def test_a_signal_stops_the_command_and_its_descendants(self):
         command = """trap 'echo got INT; exit 1' INT; sh -c 'trap "" INT TERM; echo $$; exec sleep 100' & wait"""
