@@ -6,6 +6,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/common/shell_word.h"
 #include "jepsen/workload/keys.h"
 #include "jepsen/workload/workload.h"
 
@@ -151,7 +152,8 @@ class Transact : public Workload {
     if (!page) co_return page.error().detail;
     const std::string needed = worker.Key(kHistoryPrefix);
     if (page->status.enabled && needed.starts_with(page->status.prefix)) co_return "";
-    co_return "this workload needs history: run `quorate history on --prefix " + needed + '`';
+    co_return "this workload needs history: run `quorate history on --prefix " + ShellWord(needed) +
+        '`';
   }
 
   awaitable<void> Next(Worker& worker) override {

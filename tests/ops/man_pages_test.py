@@ -39,7 +39,7 @@ class ManPages(unittest.TestCase):
     @needs_groff
     def test_the_pages_render_without_warnings(self):
         text = self.render("".join(self.pages.values()))
-        self.assertIn("quorate txn - <<< $'then\\nincr visits\\nget colour'", text)
+        self.assertIn("printf 'then\\nincr visits\\nget colour\\n' | quorate txn -", text)
         self.assertRegex(
             text, r"--http-addr HOST:PORT\n(.+\n)+ +Default: 127.0.0.1:7201\n +Environment: QUORATE_HTTP_ADDR\n"
         )

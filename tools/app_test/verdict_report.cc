@@ -22,10 +22,10 @@ using testing::internal::Counted;
 using testing::internal::RunReport;
 using testing::internal::TextOf;
 
-// Programs split the replay command with parsers that lack $'...', so that form is used only for
+// Programs split the replay command with parsers that run no printf, so that form is used only for
 // the bytes that JSON cannot carry.
 std::string ReplayWord(const std::string& word) {
-  return FindInvalidUtf8(word) == std::string::npos ? PosixShellWord(word) : EscapedShellWord(word);
+  return FindInvalidUtf8(word) == std::string::npos ? LiteralShellWord(word) : ShellWord(word);
 }
 
 std::string ReplayCommand(const Failure& failure, const std::vector<std::string>& arguments) {

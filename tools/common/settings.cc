@@ -6,6 +6,7 @@
 #include "client/common/address.h"
 #include "client/common/route.h"
 #include "client/common/shell_word.h"
+#include "src/flags/program.h"
 #include "tools/common/certificate_warning.h"
 #include "tools/common/cluster_id.h"
 #include "tools/common/credential_files.h"
@@ -96,7 +97,9 @@ std::string Settings::ConnectionWords() const {
   const auto add = [&words](const std::string& flag, const std::string& value) {
     if (!value.empty()) words += " " + ShellWord(flag + "=" + value);
   };
-  if (endpoints != defaults.endpoints) add("--endpoints", JoinedByCommas(endpoints));
+  // A flag with the default value may have overridden the environment.
+  const bool flagged = program != nullptr && program->OnCommandLine("endpoints");
+  if (flagged || endpoints != defaults.endpoints) add("--endpoints", JoinedByCommas(endpoints));
   if (cluster_id != defaults.cluster_id) add("--cluster-id", cluster_id);
   add("--route", JoinedByCommas(routes));
   add("--tls-authority", tls.authority);

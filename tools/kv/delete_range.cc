@@ -17,22 +17,22 @@
 namespace quorate::tools {
 namespace {
 
-// The start is cut at a zero byte, which no argument can hold. It then still lies in the original
-// range, whose bounds were arguments.
-std::string GoOnWith(const Range& left, bool return_previous) {
-  std::string command = "quorate del";
-  const bool has_start = !left.first.empty() && left.first[0] != '\0';
-  if (has_start || left.last.empty()) command += " " + ShellKeyOption("--from", left.first);
+std::string GoOnWith(const Settings& settings, Range left, bool return_previous) {
+  if (left.first == std::string(1, '\0')) left.first.clear();  // No key precedes it.
+  if (!FitsShellWord(left.first) || !FitsShellWord(left.last)) return "repeat the command";
+  std::string command = "run: quorate del";
+  if (!left.first.empty() || left.last.empty()) command += " " + ShellKeyOption("--from", left.first);
   command += left.last.empty() ? " --yes" : " " + ShellKeyOption("--to", left.last);
-  return return_previous ? command + " --return-previous" : command;
+  if (return_previous) command += " --return-previous";
+  return command + settings.ConnectionWords();
 }
 
 // `error` is null after an interrupt, and after a failure of stdout.
 ExitCode BrokenOff(const Settings& settings, const DeleteOutput& output, std::uint64_t deleted,
                    const Range& left, bool return_previous, const Error* error) {
   if (!settings.json || !std::cout) {
-    PrintError(Grouped(deleted) + " keys deleted so far. To resume, run: " +
-               GoOnWith(left, return_previous) + settings.ConnectionWords());
+    PrintError(Grouped(deleted) + " keys deleted so far. To resume, " +
+               GoOnWith(settings, left, return_previous));
   }
   if (settings.json) {
     Json json;

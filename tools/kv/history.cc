@@ -276,8 +276,8 @@ void DeclareHistoryOn(Syntax on, HistoryArguments& arguments) {
   on.Flag("-y,--yes", arguments.yes, "Do not ask for confirmation on a terminal").NotInConfig();
   on.Footer(
       "A put under the prefix costs about 3 times the CPU, and each node's disk holds the write\n"
-      "rate times the retention. The command says so first, and asks for confirmation on a\n"
-      "terminal.\n"
+      "rate times the retention. The command first prints these costs, and asks for confirmation\n"
+      "on a terminal.\n"
       "If history is on, it changes only the given limits. Another prefix needs `history off`.\n"
       "It requires administrator permission.\n"
       "Examples:\n"

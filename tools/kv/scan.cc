@@ -1,4 +1,5 @@
 // scan: keys in order, page by page, all at one index.
+#include <algorithm>
 #include <iostream>
 #include <memory>
 #include <span>
@@ -28,10 +29,10 @@ struct ScanArguments {
   bool keys_only = false;
 };
 
-// `lines` is only a buffer, which keeps its capacity from page to page.
-void PrintItems(const Settings& settings, const ScanArguments& arguments,
-                std::span<const Item> items, const Certificate& certificate,
-                const std::string& request_id, std::string& lines) {
+// Replaces `lines`, which keeps its capacity from page to page.
+void FormatItems(const Settings& settings, const ScanArguments& arguments,
+                 std::span<const Item> items, const Certificate& certificate,
+                 const std::string& request_id, std::string& lines) {
   lines.clear();
   for (const Item& item : items) {
     if (settings.json) {
@@ -47,7 +48,6 @@ void PrintItems(const Settings& settings, const ScanArguments& arguments,
       AppendEscapedRecord(lines, item.key, item.value);
     }
   }
-  std::cout << lines;
 }
 
 void PrintCount(const Settings& settings, const ScanArguments& arguments, std::uint64_t count,
@@ -63,6 +63,19 @@ void PrintCount(const Settings& settings, const ScanArguments& arguments, std::u
   PrintJsonReply(settings, std::move(json));
 }
 
+// `next` is the first key that was not printed, after `printed` others. Returns an empty string if
+// no options continue exactly there.
+std::string ScanResumeHint(const ScanArguments& arguments, const std::string& next,
+                           std::uint64_t printed) {
+  const std::string& from = std::max(next, arguments.from);  // A group may start before the range.
+  if (!FitsShellWord(from)) return "";
+  std::string hint = ". Use " + ShellKeyOption("--from", from);
+  if (arguments.limit != 0) hint += " --limit " + std::to_string(arguments.limit - printed);
+  hint += arguments.read.level().as_of ? " to resume" : " to resume at a later index";
+  const bool replaces = arguments.limit != 0 || !arguments.from.empty();
+  return replaces ? hint + ", in place of the earlier values" : hint;
+}
+
 ExitCode Scan(const Settings& settings, const ScanArguments& arguments) {
   const ScanOptions options{.level = arguments.read.level(),
                             .page_items = arguments.page,
@@ -74,23 +87,30 @@ ExitCode Scan(const Settings& settings, const ScanArguments& arguments) {
                             .prefix_bytes = arguments.prefix.size()};
   PageReader reader(settings, MakeKeyRange(arguments.prefix, arguments.from, arguments.to), options);
   std::string lines;
-  std::string last;
+  // --from is inclusive, so a page's last item is printed only once the next page has arrived.
+  std::string held_key;
+  std::string held_line;
   Result<ScanPage> page;
   do {
     page = reader.Next();
     if (!page) {
-      std::cout.flush();
-      if (!last.empty() && !settings.json) {
-        PrintError("the scan failed and the output is incomplete. Use " +
-                   ShellKeyOption("--from", last) +
-                   (options.level.as_of ? " to resume" : " to resume at a later index"));
+      const bool has_output = !held_key.empty() && !settings.json;
+      const std::string hint = has_output ? ScanResumeHint(arguments, held_key, reader.count() - 1) : "";
+      if (hint.empty()) std::cout << held_line;
+      if (std::cout.flush() && has_output) {
+        PrintError("the scan failed and the output is incomplete" + hint);
       }
       return Report(settings, Json(), page.error());
     }
-    PrintItems(settings, arguments, page->items, page->certificate, reader.request_id(), lines);
-    if (!page->items.empty()) last = page->items.back().key;
-    if (!std::cout) return kExitOther;
+    const std::span<const Item> items = page->items;
+    if (items.empty()) continue;
+    FormatItems(settings, arguments, items.first(items.size() - 1), page->certificate,
+                reader.request_id(), lines);
+    if (!(std::cout << held_line << lines)) return kExitOther;
+    FormatItems(settings, arguments, items.last(1), page->certificate, reader.request_id(), held_line);
+    held_key = items.back().key;
   } while (reader.more());
+  if (!(std::cout << held_line)) return kExitOther;
   if (arguments.count) PrintCount(settings, arguments, reader.count(), *page);
   if (reader.count() == 0) WarnOfWildcard(settings, arguments.prefix);
   PrintReadReply(settings, *page);

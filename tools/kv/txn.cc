@@ -168,8 +168,8 @@ Command AddTransaction(Syntax app) {
       "7 timed out and not applied, 8 outcome unknown.\n"
       "Examples:\n"
       "  quorate txn sell.txn\n"
-      "  quorate txn - <<< $'then\\nincr visits\\nget colour'\n"
-      "  quorate txn - <<< $'then\\ndel --prefix cache/\\nput cache-version 2'");
+      "  printf 'then\\nincr visits\\nget colour\\n' | quorate txn -\n"
+      "  printf 'then\\ndel --prefix cache/\\nput cache-version 2\\n' | quorate txn -");
   return {.syntax = txn, .run = [arguments](const Settings& settings, Interrupt& interrupt) {
             return Txn(settings, interrupt, *arguments);
           }};

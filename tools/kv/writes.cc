@@ -296,8 +296,8 @@ Command AddDelete(Syntax app) {
   AddRangeOptions(del, key, arguments->range);
   del.Footer(
       "Without --step, a range that fits one transaction is deleted at one index. A larger one takes\n"
-      "several atomic steps, and the command says so (--json: steps). If a step fails, the error\n"
-      "message includes a command that resumes the deletion.\n"
+      "several atomic steps, and a message reports their number (--json: steps). If a step fails,\n"
+      "repeat the command, or run the one that the error message suggests.\n"
       "A range prints the number of deleted keys, or with --return-previous their KEY<tab>VALUE\n"
       "lines (--json: previous_items). If stdout fails or a step's outcome is unknown, its records\n"
       "are printed on stderr. With both --return-previous and --idempotency-key, the range is one\n"

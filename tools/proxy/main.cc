@@ -23,7 +23,7 @@ The proxy exits when stdin closes or its parent process exits.
 The example opens a link and delays its forward direction by 100 ms. Press Ctrl-D to stop it.
 
 Examples:
-  quorate-proxy < <(echo '{"do":"open","links":[{"name":"a","listen":"127.0.0.1:8101","target":"127.0.0.1:7101"}]}'; echo '{"do":"set","links":{"a":{"forward":{"delay_us":100000}}}}'; cat)
+  (echo '{"do":"open","links":[{"name":"a","listen":"127.0.0.1:8101","target":"127.0.0.1:7101"}]}'; echo '{"do":"set","links":{"a":{"forward":{"delay_us":100000}}}}'; cat) | quorate-proxy
 )";
 
 // Each relayed connection is two descriptors.

@@ -105,11 +105,11 @@ class Options(InputsTest):
 
 class Syntax(InputsTest):
     def test_a_delete_resumes_at_any_key(self):
-        for key in [*AWKWARD, b"zero\0byte"]:
+        for key in AWKWARD:
             self.load([(b"\x01", b"first"), (key, b"second")])
             error = self.shell("quorate del --to $'\\xff' --return-previous --step 1 >/dev/full").stderr
             hint = re.search(rb"run: (.*)", error)[1]
-            self.load([(key.partition(b"\0")[0][:-1] or b"\x01", b"earlier")])
+            self.load([(key[:-1] or b"\x01", b"earlier")])
             self.assertRegex(self.shell(hint).stdout, rb"\A[^\n]+\tsecond\n\Z", hint)
             self.assertEqual(self.expect(OK, "del", "--from", "", "--yes"), b"1\n", hint)
 
