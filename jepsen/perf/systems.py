@@ -130,11 +130,12 @@ class Quorate:
         return [self.programs / "quorate", "--endpoints", endpoints or self.cluster.endpoints()]
 
     def command(self, kind, clients, connections, seconds, *, keys=None, value_size=None, warmup=0, flags=(), endpoints=None):
+        """Without a prefix, the keys have the same names as those of the other systems."""
         workload, *read = kind.split()
         return [*self.cli(endpoints), "--json", "bench", "--workload", workload,
                 "--clients", clients, "--connections", connections, "--value-size", value_size or self.options.value_size,
                 "--keys", keys or self.options.keys, "--duration", f"{seconds}s", "--warmup", f"{warmup}s",
-                *(["--read", *read] if read else []), *flags]
+                *(["--read", *read] if read else []), *([] if "--prefix" in flags else ["--prefix", ""]), *flags]
 
     def preload(self, keys=None, value_size=None, kind="get"):
         """Returns the keys written each second."""

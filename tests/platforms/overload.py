@@ -58,6 +58,8 @@ class Fleet:
                 "bench",
                 "--connections",
                 clients,
+                "--prefix",
+                "",
                 *"--workload get --keys 1 --no-preload --warmup 0s --duration 1h --interval 1s".split(),
             ]
         environment = {

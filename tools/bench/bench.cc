@@ -4,6 +4,7 @@
 #include <future>
 #include <iostream>
 #include <memory>
+#include <optional>
 #include <string>
 #include <thread>
 #include <vector>
@@ -17,14 +18,17 @@
 #include "tools/common/read_arguments.h"
 #include "tools/bench/watch_load.h"
 #include "tools/bench/workload.h"
+#include "tools/bench/written_keys.h"
 
 namespace quorate::tools {
 namespace {
 
 constexpr std::chrono::milliseconds kInterruptCheck{100};
+constexpr const char* kBenchPrefix = "quorate-bench/";
 
 struct BenchArguments {
   WorkloadSettings workload;
+  std::optional<std::string> prefix;
   int clients = 64;
   int connections = 8;
   int threads = 1;
@@ -69,7 +73,7 @@ Schedule MakeSchedule(const BenchArguments& arguments) {
 
 // False: it failed, or was interrupted; says why.
 bool Preload(const Settings& settings, Interrupt& interrupt, const BenchArguments& arguments,
-             const Workload& workload, ExitCode& code) {
+             const Workload& workload, WrittenKeys* written, ExitCode& code) {
   Client client(ClientOptions(settings));
   const std::uint64_t record_bytes = workload.Key(0).view().size() + arguments.workload.value_bytes;
   Progress progress("loading keys", workload.keys() * record_bytes, settings.verbose);
@@ -86,6 +90,10 @@ bool Preload(const Settings& settings, Interrupt& interrupt, const BenchArgument
   progress.Clear();
   interrupt.SetHandler(nullptr);
   const BulkResult result = writer.result();
+  // The writer sends its records in order.
+  for (std::uint64_t i = 0; written != nullptr && i < result.written + result.unknown; ++i) {
+    written->AddKey(Shuffled(i, workload.keys()));
+  }
   code = kExitOk;
   if (result.first_error) {
     code = Report(settings, Json(), *result.first_error);
@@ -102,7 +110,7 @@ int Share(int all, int threads, int index) {
 }
 
 Threads MakeThreads(const Settings& settings, const BenchArguments& arguments,
-                    const Workload& workload, const Schedule& schedule) {
+                    const Workload& workload, WrittenKeys* written, const Schedule& schedule) {
   const int count = std::min({arguments.threads, arguments.clients, arguments.connections});
   Options client = ClientOptions(settings);
   client.traceparent = settings.traceparent;  // not the environment's, which may trace everything
@@ -110,6 +118,7 @@ Threads MakeThreads(const Settings& settings, const BenchArguments& arguments,
   for (int i = 0; i < count; ++i) {
     threads.push_back(std::make_unique<LoadThread>(
         LoadPlan{.workload = &workload,
+                 .written = written,
                  .client = client,
                  .clients = Share(arguments.clients, count, i),
                  .connections = Share(arguments.connections, count, i),
@@ -363,11 +372,11 @@ LoadResult RunThreads(const Settings& settings, const BenchArguments& arguments,
   return result;
 }
 
-ExitCode Bench(const Settings& settings, Interrupt& interrupt, BenchArguments arguments) {
-  const Workload workload(arguments.workload);
+ExitCode Measure(const Settings& settings, Interrupt& interrupt, BenchArguments arguments,
+                 const Workload& workload, WrittenKeys* written) {
   ExitCode code = kExitOk;
   if ((arguments.preload || (workload.reads() && !arguments.no_preload)) &&
-      !Preload(settings, interrupt, arguments, workload, code)) {
+      !Preload(settings, interrupt, arguments, workload, written, code)) {
     return code;
   }
   if (arguments.snapshot) {
@@ -376,7 +385,7 @@ ExitCode Bench(const Settings& settings, Interrupt& interrupt, BenchArguments ar
     arguments.read.read = ToString(AsOf(now->position()));
   }
   const Schedule schedule = MakeSchedule(arguments);
-  Threads threads = MakeThreads(settings, arguments, workload, schedule);
+  Threads threads = MakeThreads(settings, arguments, workload, written, schedule);
   const std::unique_ptr<WatchLoad> watchers = MakeWatchers(settings, arguments, schedule);
   interrupt.SetHandler([&] {
     for (const auto& thread : threads) thread->Stop();
@@ -403,6 +412,21 @@ ExitCode Bench(const Settings& settings, Interrupt& interrupt, BenchArguments ar
   if (interrupted) return kExitInterrupted;
   if (watched.lag.count() == 0 && watched.first_error) return ToExitCode(*watched.first_error);
   return result.ops() == 0 && result.first_error ? ToExitCode(*result.first_error) : kExitOk;
+}
+
+ExitCode Bench(const Settings& settings, Interrupt& interrupt, BenchArguments arguments) {
+  arguments.workload.prefix = arguments.prefix.value_or(kBenchPrefix);
+  const Workload workload(arguments.workload);
+  if (arguments.prefix || arguments.preload || arguments.no_preload) {
+    return Measure(settings, interrupt, arguments, workload, /*written=*/nullptr);
+  }
+  WrittenKeys written(workload);
+  const ExitCode code = Measure(settings, interrupt, arguments, workload, &written);
+  Client client(ClientOptions(settings));
+  if (const std::optional<Error> error = written.Remove(client)) {
+    PrintError(std::string("some keys may remain under ") + kBenchPrefix + ": " + error->detail);
+  }
+  return code;
 }
 
 void AddLoadOptions(Syntax bench, BenchArguments& arguments) {
@@ -452,7 +476,8 @@ void AddWatchOptions(Syntax bench, BenchArguments& arguments) {
 }
 
 void AddDataOptions(Syntax bench, BenchArguments& arguments) {
-  bench.Option("--prefix", arguments.workload.prefix, "Put this prefix before every key")
+  bench.Option("--prefix", arguments.prefix,
+               "Put this prefix before every key, and keep the keys (default: quorate-bench/)")
       .Check(
           [](const std::string& text) -> std::string {
             if (text.size() <= KeyName::kMaxPrefixBytes) return {};
@@ -490,9 +515,9 @@ void AddDataOptions(Syntax bench, BenchArguments& arguments) {
       .ShowDefault();
   Argument preload = bench
                          .Flag("--preload", arguments.preload,
-                               "Write every key first (the default for workloads that read)")
+                               "Write every key first, as workloads that read do, and keep the keys")
                          .NotInConfig();
-  bench.Flag("--no-preload", arguments.no_preload, "Skip preloading because the keys already exist")
+  bench.Flag("--no-preload", arguments.no_preload, "Use the keys of an earlier --preload, and keep them")
       .Excludes(preload)
       .NotInConfig();
 }
@@ -511,9 +536,10 @@ Command AddBench(Syntax app) {
             "Read as of the state after preloading, instead of at --read. The keys need history")
       .NotInConfig();
   bench.Footer(
-      "The benchmark writes keys from user000000000000 upwards (numb... for incr and txn, swap... "
-      "for cas)\n"
-      "and does not delete them. With --watchers it also writes one temporary key under watched/.\n"
+      "After the prefix, the keys count from user000000000000 upwards (numb... for incr and txn,\n"
+      "swap... for cas). At its end, the benchmark deletes the keys that it wrote, unless --prefix,\n"
+      "--preload or --no-preload is given. With --watchers it also writes one temporary key under\n"
+      "watched/, after the prefix.\n"
       "Examples:\n"
       "  quorate bench --workload put --clients 256 --connections 8\n"
       "  quorate bench --workload ycsb-b --read bounded:100ms --duration 30s -v\n"

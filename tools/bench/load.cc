@@ -135,7 +135,10 @@ void LoadThread::IssueWrite(Client& client, const Workload::Operation& operation
                             LoadClock::time_point due) {
   const Workload& workload = *plan_.workload;
   const std::uint64_t key = operation.key;
-  const auto settled = [this, &client, due](const auto& reply) { FinishWrite(client, reply, due); };
+  const auto settled = [this, &client, operation, due](const auto& reply) {
+    if (plan_.written != nullptr && (reply || reply.error().maybe_applied())) plan_.written->Add(operation);
+    FinishWrite(client, reply, due);
+  };
   switch (operation.kind) {
     case Workload::Kind::kIncrement:
       return client.AsyncIncrement(workload.Counter(key).view(), 1, plan_.write, settled);

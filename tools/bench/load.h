@@ -19,6 +19,7 @@
 #include "quorate/client.h"
 #include "tools/bench/histogram.h"
 #include "tools/bench/workload.h"
+#include "tools/bench/written_keys.h"
 
 namespace quorate::tools {
 
@@ -27,6 +28,7 @@ using LoadClock = std::chrono::steady_clock;
 // Of one thread.
 struct LoadPlan {
   const Workload* workload = nullptr;
+  WrittenKeys* written = nullptr;  // null if the keys are kept
   Options client;
   int clients = 1;      // closed loop: that many requests are always outstanding
   int connections = 1;  // that many Clients, each with one connection per node

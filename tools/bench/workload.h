@@ -84,6 +84,11 @@ class Workload {
   KeyName Counter(std::uint64_t number) const {
     return KeyName(number % keys(), "numb", settings_.prefix);
   }
+  // The key that a write of this workload changes.
+  KeyName WrittenKey(std::uint64_t number) const {
+    const bool counts = write_ == Kind::kIncrement || write_ == Kind::kTransaction;
+    return counts ? Counter(number) : Key(number);
+  }
   std::uint64_t keys() const { return settings_.keys; }
   const std::string& name() const { return settings_.name; }
   bool reads() const { return read_share_ > 0 || write_ == Kind::kCompareAndSet; }

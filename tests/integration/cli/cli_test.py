@@ -166,7 +166,7 @@ class Commands(ClusterTest):
                              "--duration", "500ms", "--warmup", "100ms", timeout=60)["watchers"]
         self.assertGreater(watchers["puts"], 0)
         self.assertEqual((watchers["heard"], watchers["behind"], watchers["error"]), (20 * watchers["puts"], 0, None))
-        self.assertEqual(self.expect(OK, "scan", "--prefix", "watched/"), b"")
+        self.assertEqual(self.expect(OK, "scan", "--prefix", "quorate-bench/"), b"")
 
     def test_bench_intervals(self):
         lines = self.expect(OK, "--json", "bench", "--workload", "put", "--clients", "4", "--connections", "2", "--duration", "1s",

@@ -57,7 +57,9 @@ class NoRoom(CorruptionTest):
 
     def test_a_sole_node_keeps_its_log_until_it_has_space_for_the_repair(self):
         victim = self.start_on_small_disk(1, SMALL_SEGMENTS)
-        self.expect(OK, *"bench --workload get --keys 100 --value-size 100KiB --duration 500ms --warmup 0s".split())
+        self.expect(
+            OK, *"bench --workload get --keys 100 --value-size 100KiB --duration 500ms --warmup 0s --preload".split()
+        )
         self.corrupt_without_space(victim)
         self.expect_log_to_survive_a_full_disk(victim)
         victim.kill()
@@ -134,7 +136,9 @@ class NoRoom(CorruptionTest):
     def test_the_database_is_set_aside_only_after_an_entry_has_failed(self):
         victim = self.start_on_small_disk(3, FLAGS)
         cluster = self.cluster
-        self.expect(OK, *"bench --workload get --keys 200 --value-size 100KiB --duration 500ms --warmup 0s".split())
+        self.expect(
+            OK, *"bench --workload get --keys 200 --value-size 100KiB --duration 500ms --warmup 0s --preload".split()
+        )
         self.corrupt(victim)
         wait_until(lambda: 0 < (victim.says("log_bytes") or 0) < 8 << 20, 30, cluster.logs)
         (victim.data_dir / "filler").write_bytes(bytes(shutil.disk_usage(victim.data_dir).free - (8 << 20)))
