@@ -17,7 +17,6 @@ file = path.open("w")
 fcntl.flock(file, fcntl.LOCK_EX)
 signal.signal(signal.SIGTERM, lambda *_: path.with_suffix(".asked").touch())
 if os.fork() == 0:
-    os.setsid()
     path.with_suffix(".started").touch()
 while path.exists():
     time.sleep(0.02)
