@@ -73,9 +73,8 @@ def check_manual_pages_and_unit(system):
     system.apt("install", "man-db")
     for page, text in (("quorated", "--data-dir"), ("quorate put", "--ttl"), ("quorate-inspect log", "Raft log")):
         expect(text in system.run("man", *page.split()), f"man {page} does not mention {text}")
-    findings = system.run(
-        "systemd-analyze", "verify", "quorated.service", "quorate-backup.service", "quorate-backup.timer"
-    )
+    backup_units = [f"quorate-{name}.{kind}" for name in ("backup", "backup-retry") for kind in ("service", "timer")]
+    findings = system.run("systemd-analyze", "verify", "quorated.service", *backup_units)
     expect(not findings, f"systemd-analyze verify reports:\n{findings}")
     expect(not system.has(ENABLED_LINK), "the installation enabled a service that is not configured")
     expect(not system.has(TIMER_LINK), "the installation enabled backups that are not configured")

@@ -16,6 +16,7 @@ from packages_support import ROOT, code_blocks, expect, free_ports, step, wait_u
 PAGE = "backup-restore.md"
 UPLOAD = "Copy backups to object storage"
 BACKUP_UNIT = "quorate-backup.service"
+RETRY_TIMER = "quorate-backup-retry.timer"
 UPLOAD_UNIT = "quorate-upload.service"
 # A local directory stands for the object store.
 STORE = "/srv/offsite"
@@ -33,8 +34,13 @@ def backups(machine: Machine, directory: str = "/var/backups/quorate") -> set[st
     return {name for name in machine.run(f"ls {directory}").split() if name.endswith(".backup")}
 
 
-def retries(machine: Machine) -> int:
-    return int(machine.show(BACKUP_UNIT, "NRestarts"))
+def failures(machine: Machine) -> int:
+    return machine.run(f"journalctl --unit {BACKUP_UNIT}").count("Failed with result")
+
+
+def wait_for_end_of_retries(machine: Machine) -> None:
+    states = f"systemctl is-active {RETRY_TIMER} {BACKUP_UNIT} {RETRY_TIMER}"
+    wait(lambda: set(machine.attempt(states)[1].split()) <= {"inactive", "failed"}, "the retries do not end")
 
 
 def wait_for_upload(machine: Machine) -> None:
@@ -48,7 +54,7 @@ def schedule(machine: Machine) -> None:
     user, settings, enable, expectation = code_blocks(PAGE, "Schedule backups")
     follow(machine, user)
     machine.append("/etc/quorate/backup.env", for_one_node(settings))
-    machine.edit_unit(f"{BACKUP_UNIT}.d/quick.conf", "[Service]\nRestartSec=5s")
+    machine.edit_unit(f"{RETRY_TIMER}.d/quick.conf", "[Timer]\nOnActiveSec=\nOnActiveSec=10s")
     # The daily run must not disturb a check at that time of day.
     machine.edit_unit("quorate-backup.timer.d/quick.conf", "[Timer]\nOnCalendar=\nOnCalendar=2199-01-01")
     follow(machine, enable + expectation)
@@ -62,9 +68,9 @@ def schedule(machine: Machine) -> None:
 def expect_failed_upload(machine: Machine, before: set[str], unit: str) -> None:
     """One backup has been started since `before`, and its upload fails."""
     wait(lambda: machine.failed_units() or len(before - backups(machine)) > 1, "the failed upload is not visible")
+    wait_for_end_of_retries(machine)
     expect(len(before - backups(machine)) == 1, f"the failed upload left only {before & backups(machine)}")
     expect(machine.failed_units() == [unit], f"systemctl --failed does not list just {unit}")
-    expect(machine.show(BACKUP_UNIT, "SubState") in ("dead", "failed"), "the backup is about to be repeated")
     expect("Failed to copy" in machine.run(f"journalctl --unit {unit}"), "the journal lacks the upload's error")
 
 
@@ -134,8 +140,10 @@ def check_failing_backup(machine: Machine, is_firing: Callable[[str], bool]) -> 
     before = backups(machine)
     expect(not is_firing(alert), "the alert fires although the backups succeeded")
     follow(machine, "quorate expect-backups 45s\nchmod u-w /var/backups/quorate")
+    earlier = failures(machine)
     machine.run(f"systemctl start --no-block {BACKUP_UNIT}")
-    wait(lambda: retries(machine) > 1, "the failed backup is not retried")
+    wait(lambda: failures(machine) > earlier + 2, "the failed backup is not retried")
+    wait(lambda: machine.failed_units() == [BACKUP_UNIT], "systemctl --failed does not list the failing backup")
     wait(lambda: is_firing(alert), "the alert does not fire")
     expect("BACKUP OVERDUE" in follow(machine, "quorate doctor || true"), "doctor does not report the overdue backup")
     expect("Permission denied" in machine.run(f"journalctl --unit {BACKUP_UNIT}"), "the journal lacks the error")
