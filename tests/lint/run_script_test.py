@@ -18,6 +18,8 @@ touch "build/$2/build.ninja"
 echo "GCC 99.1, RocksDB 42.0" >"build/$2/versions.txt"
 for setting in "${@:3}"; do echo "${setting#-D}" | sed 's/=/:BOOL=/'; done >>"build/$2/CMakeCache.txt"
 """
+# ./run cluster, whichever ports are taken on this machine.
+CLUSTER = "source ./run help >/dev/null; require_cluster_ports() { :; }; cluster"
 CONDA = 'mkdir -p "$4/bin" "$4/conda-meta"; cp "$HOME/bin/ninja" "$4/bin"'
 
 
@@ -163,11 +165,11 @@ class Dependencies(Machine):
 
     def test_the_server_needs_nghttp2(self):
         self.remove("nghttp2/nghttp2.h")
-        self.assertIn("apt-get install libnghttp2-dev\n", self.shell("./run cluster --etcd", 1))
+        self.assertIn("apt-get install libnghttp2-dev\n", self.shell(f"{CLUSTER} --etcd", 1))
 
     def test_only_missing_dependencies_are_named(self):
         self.remove("rocksdb/db.h", "tl/expected.hpp")
-        output = self.shell("./run cluster", 1, CMAKE_VERSION="3.22.1")
+        output = self.shell(CLUSTER, 1, CMAKE_VERSION="3.22.1")
         self.assertIn("missing dependencies: CMake 3.25 or later, RocksDB, tl::expected\n", output)
         self.assertIn("apt-get install cmake librocksdb-dev libexpected-dev\n", output)
         self.assertIn("dnf install cmake rocksdb-devel expected-devel\n", output)

@@ -35,6 +35,8 @@ BUILDING = (
 OWN_PRESET = "fuzz"
 NOT_BUILDING = {"help", "node", "observe", "setup", "stop"}
 STOPPED = "the plan is complete"
+# A cluster may be running on this machine.
+IGNORING_PORTS = "source ./run help >/dev/null; require_cluster_ports() { :; };"
 
 # In these scripts, REAL stands for the program that they replace.
 FAKES = {
@@ -102,7 +104,8 @@ class NewBuildDirectory(unittest.TestCase):
         for processor in "", "aarch64":
             for command in BUILDING:
                 with self.subTest(command=command, processor=processor):
-                    self.assertIn(STOPPED, self.plan(f"./run {command}", processor))
+                    prefix = IGNORING_PORTS if command.startswith("cluster") else "./run"
+                    self.assertIn(STOPPED, self.plan(f"{prefix} {command}", processor))
 
     def test_the_fuzzers_are_found_or_their_compiler_is_named(self):
         self.assertRegex(self.plan(f"./run {OWN_PRESET}"), f"{STOPPED}|missing dependencies: Clang|runtime is missing")

@@ -2,16 +2,14 @@
 # shellcheck disable=SC2154  # ./run defines `bin`
 
 # The local cluster: nodeN/ (data), nodeN.pid, nodeN.log, size (its founders), members (ids, as it is now), imported,
-# etcd (present if the nodes serve the etcd API)
+# etcd (present if the nodes serve the etcd API), port-offset (local_ports.sh)
 readonly state=.quorate
 readonly sample_data=examples/elements.tsv sample_key=element/iron
 
+source tools/scripts/local_ports.sh
+
 # ---- Nodes ----
 
-client_port() { echo $((7000 + $1)); }
-peer_port() { echo $((7100 + $1)); }
-http_port() { echo $((7200 + $1)); }
-etcd_port() { echo $((7300 + $1)); }
 serves_etcd() { [ -f "$state/etcd" ]; }
 cluster_size() { cat "$state/size" 2>/dev/null || echo 0; }
 
@@ -47,12 +45,6 @@ make_certificates() {
   "$bin/quorate" certs create "$certs" --cluster local --hosts "$1=127.0.0.1" >/dev/null || die "cannot create a certificate for node $1"
 }
 
-# require_free_port ID PORT
-require_free_port() {
-  local owner; owner=$(port_owner "$2")
-  [ -z "$owner" ] || die "node $1 needs port $2, which is in use by $owner. Stop that process and try again"
-}
-
 # A copied checkout has the same addresses and cluster ID, so its nodes and commands would act on the original's cluster.
 require_no_other_cluster() {
   local id pid
@@ -70,14 +62,11 @@ require_state_of_running_nodes() {
 
 # start_node ID [--bootstrap]. The node outlives this script and a Ctrl-C of it: it gets a session of its own.
 start_node() {
-  local id=$1 port begin; shift
+  local id=$1 begin; shift
   begin=("$@")
   [ $# != 0 ] || begin=(--join "$(addresses peer_port "$id")")  # which says nothing to a node that has its data
-  for port in "$(client_port "$id")" "$(peer_port "$id")" "$(http_port "$id")"; do require_free_port "$id" "$port"; done
-  if serves_etcd; then
-    require_free_port "$id" "$(etcd_port "$id")"
-    begin+=(--etcd-addr "127.0.0.1:$(etcd_port "$id")")
-  fi
+  require_free_ports "$id"
+  ! serves_etcd || begin+=(--etcd-addr "127.0.0.1:$(etcd_port "$id")")
   if [ -d "$certs" ]; then
     make_certificates "$id"
     begin+=(--tls-authority "$PWD/$certs/authority.crt" --tls-certificate "$PWD/$certs/member$id.crt"
@@ -148,14 +137,6 @@ nodes_without_etcd() {
   for id in $(running_nodes); do grep -qsxz -e --etcd-addr "/proc/$(node_pid "$id")/cmdline" || echo "$id"; done
 }
 
-# The choice is recorded only if the ports are free. Otherwise, ./run cluster would fail even without --etcd.
-choose_etcd() {
-  local id
-  ! serves_etcd || return 0
-  for id in $(member_ids); do require_free_port "$id" "$(etcd_port "$id")"; done
-  touch "$state/etcd"
-}
-
 # Restarts one node at a time, so that the cluster stays available.
 open_etcd_ports() {
   local id
@@ -206,34 +187,38 @@ show_reads() {
 }
 
 cluster() {
-  local argument have size= secure= etcd=
-  for argument in "$@"; do
-    case $argument in
+  local have size= secure= etcd=
+  while [ $# != 0 ]; do
+    case $1 in
       --secure) secure=yes ;;
       --etcd) etcd=yes ;;
-      --*) die "unknown option '$argument': usage is ./run cluster [N] [--secure] [--etcd]" ;;
-      *) size=${size:-$argument} ;;
+      --port-offset) choose_port_offset "${2:-}"; shift ;;
+      --port-offset=*) choose_port_offset "${1#*=}" ;;
+      --*) die "unknown option '$1': usage is ./run cluster [N] [--secure] [--etcd] [--port-offset N]" ;;
+      *) size=${size:-$1} ;;
     esac
+    shift
   done
   have=$(cluster_size); size=${size:-$have}; [ "$size" != 0 ] || size=3
   check_size "$size" "$have"
   require_state_of_running_nodes
+  [ -z "$secure" ] || [ -d "$certs" ] || [ "$have" = 0 ] ||
+    die "this cluster was bootstrapped without TLS. See docs/operations/tls.md to enable it, or delete the cluster with ./run stop --wipe"
+  require_cluster_ports "$size" "$etcd"
+  save_port_offset
   if [ -n "$secure" ] || [ -d "$certs" ]; then programs secure quorated quorate; else programs '' quorated quorate; fi
   mkdir -p "$state"
   exec 9>"$state/lock"; flock -n 9 || die "another ./run cluster is in progress"
-  if [ -n "$secure" ] && [ ! -d "$certs" ]; then
-    [ "$have" = 0 ] || die "this cluster was bootstrapped without TLS. See docs/operations/tls.md to enable it," \
-      "or delete the cluster with ./run stop --wipe"
-    make_certificates 1
-  fi
+  [ "$(saved_port_offset)" = "$port_offset" ] || die "another ./run cluster has changed the port offset"
+  require_cluster_ports "$size" "$etcd"  # The build may have taken minutes.
+  [ -z "$secure" ] || [ -d "$certs" ] || make_certificates 1
   use_certificates
   echo "$size" >"$state/size"
   [ -f "$state/members" ] || seq "$size" >"$state/members"
   size=$(member_ids | wc -l)
-  require_no_other_cluster
   stop_moved_nodes
   [ "$(running_nodes | wc -l)" != "$size" ] || say "the cluster is already running"
-  [ -z "$etcd" ] || choose_etcd
+  [ -z "$etcd" ] || touch "$state/etcd"
   start_missing_nodes
   wait_ready
   ! serves_etcd || open_etcd_ports
@@ -261,7 +246,7 @@ what_next() {
   elif [ -n "$inherited_tls_variables" ]; then
     printf '\nThis cluster does not use TLS. To reach it from this shell:\n  unset %s\n' "$inherited_tls_variables"
   fi
-  [ "$(member_ids | xargs)" = "1 2 3" ] || cli="$cli --endpoints $(endpoints)"
+  [ "$(endpoints)" = 127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003 ] || cli="$cli --endpoints $(endpoints)"
   leader=$(leader_id)
   cat <<NEXT
 
@@ -274,7 +259,7 @@ Try:
   ./run node $leader start; $cli status
   ./run node 4 add; ./run node 4 remove            # change the membership online
   $cli bench --workload ycsb-b --duration 5s
-  curl $curl://127.0.0.1:7201/metrics           # also /status, /readyz, /healthz
+  curl $curl://127.0.0.1:$(http_port "$(member_ids | head -n 1)")/metrics           # also /status, /readyz, /healthz
   ./run node $leader log; ./run stop               # keeps the data (add --wipe to delete it)
 NEXT
 }
@@ -400,6 +385,7 @@ wipe() {
       die "${lock%/*} is in use by a process that ./run cannot stop, so the data was kept"$'\n'"$(occupied_ports)"
   done
   rm -rf "$state"
+  save_port_offset
 }
 
 stop() {
@@ -419,11 +405,12 @@ stop() {
 
 # In the foreground, with data of its own that goes when it ends.
 observe() {
-  local program targets port=7290 owner options=() scheme='scheme: http'
+  local program targets port owner options=() scheme='scheme: http'
+  port=$(prometheus_port)
   local pages=http://127.0.0.1:$port
   [ ! -d "$certs" ] || scheme="scheme: https, tls_config: {ca_file: $PWD/$certs/authority.crt}"
   [ -n "$(running_nodes)" ] || die "no local cluster is running: start one with ./run cluster"
-  owner=$(port_owner $port); [ -z "$owner" ] || die "port $port is in use by $owner"
+  owner=$(port_owner "$port"); [ -z "$owner" ] || die "port $port is in use by $owner"
   program=$(tools/scripts/debian_prometheus.sh prometheus) || exit 1
   if [[ "$("$program" --help 2>&1)" == *--web.local-assets* ]]; then  # Debian's has other pages, outside the program
     install_optional pages

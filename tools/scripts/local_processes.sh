@@ -28,11 +28,21 @@ node_pid() {
 # was_moved ID PID: whether the node still looks for its data under an earlier path of the checkout.
 was_moved() { [[ $(command_line "$2") =~ \ --data-dir\ (.*)/$state/node$1\  && ! ${BASH_REMATCH[1]} -ef . ]]; }
 
-# Prints the pid that listens on a TCP port, "hidden" if this user cannot see it, and nothing if the port is free.
+# listener_inode PORT ADDRESS_PATTERN: the first socket that listens there. Addresses are hexadecimal, in the machine's byte order.
+listener_inode() {
+  cat /proc/net/tcp /proc/net/tcp6 2>/dev/null |
+    awk -v local="^($2):$(printf %04X "$1")\$" '$4 == "0A" && $2 ~ local { print $10; exit }' || true
+}
+
+# Prints the pid that listens on a TCP port of 127.0.0.1, "hidden" if this user cannot see it, and nothing if the port is free.
 listener_pid() {
   local inode pid
-  inode=$(awk -v port="$(printf ':%04X' "$1")" '$4 == "0A" && substr($2, length($2) - 4) == port { print $10; exit }' \
-    /proc/net/tcp /proc/net/tcp6 2>/dev/null || true)
+  inode=$(listener_inode "$1" '(0+FFFF0*)?(0100007F|7F000001|00000000)')
+  if [ -z "$inode" ]; then
+    inode=$(listener_inode "$1" '0+')
+    # /proc does not show whether a listener on [::] also covers IPv4.
+    [ -z "$inode" ] || timeout 2 bash -c ": </dev/tcp/127.0.0.1/$1" 2>/dev/null || [ $? = 124 ] || inode=
+  fi
   [ -n "$inode" ] || return 0
   pid=$(find /proc/[0-9]*/fd -lname "socket:\[$inode\]" -print -quit 2>/dev/null | cut -d/ -f3 || true)
   echo "${pid:-hidden}"

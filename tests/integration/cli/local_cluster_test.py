@@ -1,10 +1,11 @@
-"""./run cluster, node and stop in checkouts that were renamed, copied or cleaned. The checkouts share unused ports."""
+"""./run cluster, node and stop in checkouts that were renamed, copied or cleaned, and with ports that are taken."""
 
 import contextlib
 import os
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import tempfile
 import unittest
@@ -22,7 +23,7 @@ def arguments_of(pid):
     return []
 
 
-class LocalCluster(unittest.TestCase):
+class Checkout(unittest.TestCase):
     def setUp(self):
         self.home = Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
         self.checkout = self.home / "my [projects]"
@@ -31,13 +32,11 @@ class LocalCluster(unittest.TestCase):
         (self.checkout / "examples").symlink_to(ROOT / "examples")
         (self.checkout / "build/release").mkdir(parents=True)
         (self.checkout / "build/release/bin").symlink_to(BIN)
-        unstarted = Cluster(3)
-        self.addCleanup(unstarted.stop)
+        self.append_to_script("prepare() { :; }; build() { echo BUILDING; }")
+
+    def append_to_script(self, line):
         with open(self.checkout / "tools/scripts/local_cluster.sh", "a", encoding="utf-8") as script:
-            print("prepare() { :; }; build() { :; }", file=script)
-            for kind in ("client_port", "peer_port", "http_port"):
-                ports = " ".join(str(getattr(node, kind)) for node in unstarted)
-                print(f"{kind}() {{ local ports=(0 {ports}); echo ${{ports[$1]}}; }}", file=script)
+            print(line, file=script)
 
     def command(self, words, status=0, checkout=None, **variables):
         checkout = checkout or self.checkout
@@ -59,6 +58,16 @@ class LocalCluster(unittest.TestCase):
         if str(self.home) in " ".join(arguments_of(pid)):
             os.kill(pid, signal.SIGKILL)
             wait_until(lambda: not arguments_of(pid), 30, "the node survives SIGKILL")
+
+
+class LocalCluster(Checkout):
+    def setUp(self):
+        super().setUp()
+        unstarted = Cluster(3)
+        self.addCleanup(unstarted.stop)
+        for kind in ("client_port", "peer_port", "http_port"):
+            ports = " ".join(str(getattr(node, kind)) for node in unstarted)
+            self.append_to_script(f"{kind}() {{ local ports=(0 {ports}); echo ${{ports[$1]}}; }}")
 
     def start(self):
         self.command("cluster 1")
@@ -124,6 +133,56 @@ class LocalCluster(unittest.TestCase):
         self.assertEqual([Path(file).is_file() for file in variables.values()], [True] * 3)
         self.command("stop --wipe", **variables)
         self.assertIn("unset QUORATE_TLS_AUTHORITY", self.command("cluster 1", **variables))
+
+
+class Ports(Checkout):
+    def free_offset(self):
+        """Holding the otherwise unused port 7000 + offset keeps other runs of this test away."""
+        for offset in range(400, 2700, 400):  # The harness takes its ports from 10,000 on.
+            with contextlib.suppress(OSError), contextlib.ExitStack() as probes:
+                for port in (base + offset + node for base in (7000, 7100, 7200, 7300) for node in (1, 2, 3)):
+                    probes.enter_context(socket.create_server(("", port)))
+                self.enterContext(socket.create_server(("127.0.0.1", 7000 + offset)))
+                return offset
+        self.fail("no port offset is free")
+
+    def test_a_taken_port_is_named_before_the_build(self):
+        offset = self.free_offset()
+        for address, port in ("127.0.0.1", 7001), ("0.0.0.0", 7102), ("127.0.0.1", 7203), ("127.0.0.1", 7303):
+            with socket.create_server((address, port + offset)):
+                output = self.command(f"cluster --etcd --port-offset {offset}", 1)
+            self.assertRegex(output, f"port {port + offset}, .* pid {os.getpid()} .*--port-offset")
+            self.assertNotIn("BUILDING", output)
+            self.assertFalse((self.checkout / ".quorate").exists())
+
+    def test_only_a_listener_that_covers_the_address_counts(self):
+        offset = self.free_offset()
+        self.enterContext(socket.create_server(("127.0.0.9", 7001 + offset)))
+        if socket.has_dualstack_ipv6():
+            with socket.create_server(("::", 7101 + offset), family=socket.AF_INET6, dualstack_ipv6=True):
+                self.assertNotIn("BUILDING", self.command(f"cluster 1 --port-offset {offset}", 1))
+            self.enterContext(socket.create_server(("::", 7101 + offset), family=socket.AF_INET6))
+        self.command(f"cluster 1 --port-offset {offset}")
+        self.command("stop")
+
+    def test_two_checkouts_remember_their_offsets(self):
+        second = shutil.copytree(self.checkout, self.home / "second", symlinks=True)
+        offset, other = self.free_offset(), self.free_offset()
+        self.command(f"cluster 1 --port-offset={other}", checkout=second)
+        output = self.command(f"cluster --etcd --port-offset {offset}")
+        for hint in f"--endpoints 127.0.0.1:{7001 + offset},", f":{7201 + offset}/metrics", f":{7303 + offset} put":
+            self.assertIn(hint, output)
+        self.assertIn("cannot move", self.command("cluster --port-offset 0", 1))
+        for words in "node 3 remove", "node 3 add", "stop", "cluster", "stop --wipe":
+            self.command(words)
+        self.assertIn(f"127.0.0.1:{7001 + offset}", self.command("cluster 1"))
+        with socket.create_server(("127.0.0.1", 7290 + offset)):
+            self.assertIn(f"port {7290 + offset} is in use", self.command("observe", 1))
+        self.assertIn("already running", self.command("cluster", checkout=second))
+
+    def test_an_invalid_offset_is_rejected(self):
+        for value in "", "-1", "x", "25001", "--etcd", "18446744073709551616":
+            self.assertIn("--port-offset takes a number", self.command(f"cluster --port-offset {value}", 1))
 
 
 if __name__ == "__main__":
