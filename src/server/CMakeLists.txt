@@ -83,7 +83,8 @@ quorate_library(quorate_server
   service/session_handler.cc sessions/session_directory.cc sessions/session_document.cc sessions/session_page.cc
   net/client_certificates.cc status/certificate_report.cc
   startup/force_new_cluster.cc startup/join.cc startup/listeners.cc startup/mistakes.cc startup/peer_routes.cc startup/recovery.cc
-  startup/first_index.cc startup/join_responder.cc status/key_count_worker.cc status/restart_log.cc status/stall_meter.cc
+  startup/disk_checks.cc startup/first_index.cc startup/join_responder.cc
+  status/key_count_worker.cc status/restart_log.cc status/stall_meter.cc
   status/monitor.cc status/replica_verifier.cc status/role_reporter.cc status/stats_history.cc status/status.cc
   tracing/collector_url.cc tracing/otlp_exporter.cc tracing/read_index_log.cc tracing/request_log.cc tracing/request_spans.cc
   tracing/gateway_call.cc tracing/resource.cc tracing/retry_after.cc tracing/span_queue.cc tracing/tracer.cc

@@ -23,6 +23,7 @@ int main(int argc, char** argv) {
   if (argc > 0) prctl(PR_SET_NAME, std::filesystem::path(argv[0]).filename().c_str());
   umask(umask(0) | S_IRWXO);  // for what libraries make: RocksDB's files, the log file
   std::signal(SIGPIPE, SIG_IGN);
+  std::signal(SIGXFSZ, SIG_IGN);  // A write beyond the file size limit then fails with EFBIG.
   // The server takes these up as soon as it is there; one that comes earlier must not end it.
   for (const int signal : {SIGHUP, SIGUSR1, SIGUSR2}) std::signal(signal, SIG_IGN);
   quorate::wire::SilenceProtobufLog();
