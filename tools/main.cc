@@ -3,12 +3,14 @@
 #include <exception>
 #include <iostream>
 #include <string>
+#include <system_error>
 #include <utility>
 #include <vector>
 
 #include "base/standard_files.h"
 #include "src/flags/program.h"
 #include "src/format/version.h"
+#include "tools/checked_stdout.h"
 #include "tools/common/command.h"
 #include "tools/common/output.h"
 #include "tools/foreign_usage.h"
@@ -31,24 +33,26 @@ constexpr const char* kNotes =
     "  quorate status";
 
 // `code`, unless what was printed is lost.
-int EndOutput(int code) {
+int EndOutput(const CheckedStdout& out, int code) {
   std::cout.flush();
   // Some commands write to the one, some to the other. A buffer that could not be written is
   // empty afterwards: only the mark is left.
   if (std::cout && std::fflush(stdout) == 0 && std::ferror(stdout) == 0) return code;
-  PrintError("writing to stdout failed");
+  PrintError("writing to stdout failed" +
+             (out.error() == 0 ? "" : ": " + std::generic_category().message(out.error())));
   return kExitOther;
 }
 
 int Run(const Program& program, const Settings& settings, const std::vector<Command>& commands) {
+  CheckedStdout out;
   if (program.print_config()) {
     std::cout << program.FormatConfiguration(/*explained=*/true);
-    return EndOutput(kExitOk);
+    return EndOutput(out, kExitOk);
   }
   for (const Command& command : commands) {
     if (!command.syntax.chosen()) continue;
     Interrupt interrupt;
-    const int code = EndOutput(command.run(settings, interrupt));
+    const int code = EndOutput(out, command.run(settings, interrupt));
     PrintRequestIds(settings);
     return code;
   }

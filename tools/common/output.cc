@@ -198,11 +198,11 @@ void PrintRequestIds(const Settings& settings) {
 }
 
 void PrintValue(std::string_view value, bool notes_follow) {
-  std::fwrite(value.data(), 1, value.size(), stdout);
+  std::cout << value;
   const bool line_open = !value.ends_with('\n');
   const bool terminal = IsTerminal(STDOUT_FILENO);
-  if (line_open && terminal) std::fputc('\n', stdout);
-  std::fflush(stdout);
+  if (line_open && terminal) std::cout << '\n';
+  std::cout.flush();
   if (line_open && !terminal && notes_follow && StderrJoinsStdout()) std::cerr << '\n';
 }
 
