@@ -40,7 +40,7 @@ class OneNode(Programs):
 
     def test_export_skip_damaged(self) -> None:
         self.quorate("put saved v")
-        self.quorate("export saved --skip-damaged", prints="saved\tv")
+        self.quorate("export saved --skip-damaged --omit-attached --drop-ttls", says="\nsaved\tv\n")
         summary = self.cluster.quorate("--json", "export", "--skip-damaged")[2].decode()
         self.check_fields(summary, "node index confirmed omitted_entries lost_ranges written")
         self.quorate("export --help", says="9 --skip-damaged")

@@ -2,22 +2,10 @@
 #pragma once
 
 #include <string>
-#include <string_view>
 
 #include "tools/import/base64_evidence.h"
 
 namespace quorate::tools {
-
-// For the `lines` format. An ambiguous line needs extra escapes.
-class LineAmbiguity {
- public:
-  // Takes each line in order, with its line end.
-  bool Check(std::string_view line);
-
- private:
-  bool first_ = true;
-  bool after_title_ = false;
-};
 
 // For JSON, where text can look like base64 and base64 like text. The functions take each record in
 // order, and return true at most once. That record needs the field ttl_ms, which no other dump has.

@@ -22,7 +22,8 @@ namespace {
 struct ExportArguments {
   std::string prefix;
   std::string format = "lines";
-  bool omit_attached = false;
+  bool omit_attached = true;
+  bool drop_ttls = false;
   bool skip_damaged = false;
   ReadArguments read;
 };
@@ -30,7 +31,7 @@ struct ExportArguments {
 struct ExportSummary {
   std::uint64_t written = 0;
   std::uint64_t ttls_dropped = 0;
-  std::uint64_t attached = 0;  // written as permanent keys, unless --omit-attached is given
+  std::uint64_t attached = 0;  // omitted, unless --omit-attached=false is given
   std::uint64_t leased = 0;    // likewise
   std::uint64_t skipped = 0;
   struct Skipped {
@@ -44,20 +45,29 @@ const ExportFormat& FindExportFormat(const std::string& name) {
   return *std::ranges::find(ExportFormats(), name, &ExportFormat::name);
 }
 
-void ExportItem(const Item& item, bool omit_attached, bool keeps_ttl, RecordWriter& writer,
+Validation<> WriteItem(const Item& item, bool keeps_ttl, RecordWriter& writer) {
+  if (!item.ttl || keeps_ttl) return writer.Add(item);
+  return tl::make_unexpected(
+      "this format has no TTLs. Use --format lines or jsonl, or make such keys permanent with "
+      "--drop-ttls");
+}
+
+void ExportItem(Item& item, const ExportArguments& arguments, bool keeps_ttl, RecordWriter& writer,
                 ExportSummary& summary) {
   std::uint64_t& attached = item.lease != 0 ? summary.leased : summary.attached;
   const bool is_attached = item.attached || item.lease != 0;
-  if (is_attached && omit_attached) {
+  const bool drops_ttl = item.ttl && arguments.drop_ttls;
+  if (drops_ttl) item.ttl.reset();
+  if (is_attached && arguments.omit_attached) {
     ++attached;
-  } else if (const auto added = writer.Add(item); !added) {
+  } else if (const auto added = WriteItem(item, keeps_ttl, writer); !added) {
     ++summary.skipped;
     ExportSummary::Skipped& skipped = summary.skipped_by_reason[added.error()];
     if (skipped.count++ == 0) skipped.first_key = item.key;
   } else {
     ++summary.written;
     if (is_attached) ++attached;
-    if (item.ttl && !keeps_ttl) ++summary.ttls_dropped;
+    if (drops_ttl) ++summary.ttls_dropped;
   }
 }
 
@@ -69,12 +79,9 @@ std::string KeysWere(std::uint64_t count) {
 std::vector<std::string> DescribeExportLosses(const ExportSummary& summary, bool omit_attached) {
   std::vector<std::string> losses;
   if (summary.ttls_dropped > 0) {
-    losses.push_back(KeysWere(summary.ttls_dropped) +
-                     "exported without a TTL and will not expire: only --format jsonl keeps TTLs");
+    losses.push_back(KeysWere(summary.ttls_dropped) + "exported without a TTL and will not expire");
   }
-  const char* const fate =
-      omit_attached ? "omitted"
-                    : "will be permanent when imported: --omit-attached leaves such keys out";
+  const char* const fate = omit_attached ? "omitted" : "will be permanent when imported";
   if (summary.attached > 0) {
     losses.push_back(KeysWere(summary.attached) + "attached to a session, as locks are, and " +
                      fate);
@@ -113,14 +120,11 @@ template <typename Reader>
 Result<ScanPage> ExportPages(Reader& reader, const ExportArguments& arguments,
                              ExportSummary& summary) {
   Result<ScanPage> page = reader.Next();
-  // A CSV header or an empty script alone would pass for a complete export.
   if (!page) return page;
   const ExportFormat& format = FindExportFormat(arguments.format);
   const auto writer = format.make(std::cout);
   while (page) {
-    for (const Item& item : page->items) {
-      ExportItem(item, arguments.omit_attached, format.keeps_ttl, *writer, summary);
-    }
+    for (Item& item : page->items) ExportItem(item, arguments, format.keeps_ttl, *writer, summary);
     if (!std::cout || !reader.more()) break;
     page = reader.Next();
   }
@@ -198,7 +202,13 @@ Command AddExport(Syntax app) {
       .ShowDefault();
   command
       .Flag("--omit-attached", arguments->omit_attached,
-            "Omit keys that are attached to a lease, or to a session as locks are")
+            "Omit keys that are attached to a lease, or to a session as locks are, which is the "
+            "default. --omit-attached=false exports them as permanent keys")
+      .NotInConfig();
+  command
+      .Flag(
+          "--drop-ttls", arguments->drop_ttls,
+          "Export keys that have a TTL as permanent keys. Otherwise csv, consul and etcd skip them")
       .NotInConfig();
   command
       .Flag("--skip-damaged", arguments->skip_damaged,
@@ -207,6 +217,8 @@ Command AddExport(Syntax app) {
       .NotInConfig();
   AddLevelOptions(command, arguments->read, ReadLevels::kAll);
   command.Footer(
+      "The output is marked, so that the import of a truncated export fails. `quorate scan` prints "
+      "plain lines.\n"
       "Dropped TTLs, attached keys and skipped keys are counted on stderr, with --json as "
       "one object.\n"
       "Exit: 0 success, 1 some keys cannot be represented in this format,\n"

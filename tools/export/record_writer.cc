@@ -1,6 +1,7 @@
 #include "tools/export/record_writer.h"
 
 #include <algorithm>
+#include <optional>
 #include <ostream>
 #include <string>
 #include <utility>
@@ -15,7 +16,7 @@
 #include "tools/export/ambiguity.h"
 #include "tools/export/consul_limits.h"
 #include "tools/export/spreadsheet.h"
-#include "tools/import/text.h"
+#include "tools/import/export_marks.h"
 
 namespace quorate::tools {
 namespace {
@@ -34,50 +35,67 @@ std::string PrefixQuotes(std::string_view text, char prefix) {
   return out.append(text);
 }
 
-// Like Escape(), but also escapes a printable first byte.
-std::string EscapeWithFirstByte(std::string_view bytes) {
-  if (bytes.empty()) return "";
-  return "\\x" + FormatHex(static_cast<unsigned char>(bytes[0]), 2) + Escape(bytes.substr(1));
+// A TTL of 0 would be imported as no expiry.
+std::chrono::milliseconds ExportedTtl(std::chrono::milliseconds left) {
+  return std::max(left, std::chrono::milliseconds(1));
 }
 
 class LineWriter : public RecordWriter {
  public:
-  explicit LineWriter(std::ostream& out) : out_(out) {}
+  explicit LineWriter(std::ostream& out) : out_(out) { out_ << kLinesBegin; }
   Validation<> Add(const Item& item) override {
     line_.clear();
     AppendEscapedRecord(line_, item.key, item.value);
-    if (ambiguity_.Check(line_)) {
-      line_ = EscapeWithFirstByte(item.key) + '\t' + EscapeWithFirstByte(item.value) + '\n';
+    // The import would take these for a blank line, and for a line that the next export cuts short.
+    if (line_.find_first_not_of(" \t\n") == std::string::npos) EscapeByteAt(0);
+    if (line_.ends_with(kLinesBegin)) EscapeByteAt(line_.size() - kLinesBegin.size());
+    if (item.ttl) {
+      line_.insert(line_.size() - 1,
+                   std::string(kLinesTtl) + std::to_string(ExportedTtl(*item.ttl).count()));
     }
     out_ << line_;
     return {};
   }
+  void Finish() override { out_ << kLinesEnd; }
 
  private:
+  void EscapeByteAt(std::size_t at) {
+    line_.replace(at, 1, "\\x" + FormatHex(static_cast<unsigned char>(line_[at]), 2));
+  }
+
   std::ostream& out_;
   std::string line_;
-  LineAmbiguity ambiguity_;
 };
 
+// Holds each record back until it is known whether it is the last.
 class JsonLineWriter : public RecordWriter {
  public:
   explicit JsonLineWriter(std::ostream& out) : out_(out) {}
   Validation<> Add(const Item& item) override {
+    if (!line_.empty()) Write(std::exchange(first_, false) ? kJsonBegin : "}");
     line_.clear();
     JsonLine json(std::move(line_));
     AddBytes(json, "key", item.key);
     AddBytes(json, "value", item.value);
-    // A TTL of 0 would be imported as no expiry.
-    if (item.ttl) AddTtl(json, std::max(*item.ttl, std::chrono::milliseconds(1)));
+    if (item.ttl) AddTtl(json, ExportedTtl(*item.ttl));
     if (!item.ttl && ambiguity_.CheckPlain(item.key, item.value)) json["ttl_ms"] = 0;
     line_ = std::move(json).Finish();
-    out_ << line_;
     return {};
+  }
+  void Finish() override {
+    if (line_.empty()) {
+      out_ << kJsonWithoutRecords;
+    } else {
+      Write(first_ ? kJsonBeginAndEnd : kJsonEnd);
+    }
   }
 
  private:
+  void Write(std::string_view ending) { out_ << line_.replace(line_.rfind('}'), 1, ending); }
+
   std::ostream& out_;
   std::string line_;
+  bool first_ = true;
   EncodingAmbiguity ambiguity_;
 };
 
@@ -85,19 +103,31 @@ class JsonLineWriter : public RecordWriter {
 // data, the base64 column has it, so the import never has to remove an escape.
 class CsvWriter : public RecordWriter {
  public:
-  explicit CsvWriter(std::ostream& out) : out_(out) { out_ << kCsvExportHeader; }
+  explicit CsvWriter(std::ostream& out) : out_(out) {}
   Validation<> Add(const Item& item) override {
     // A negative key is escaped too: with another separator, it starts a cell with the whole row.
     const std::string key = Shown(item.key);
     const std::string value = IsNegativeNumber(item.value) ? item.value : Shown(item.value);
     // The import ignores a row that has only spaces.
     const bool exact_key = key == item.key && key.find_first_not_of(' ') != std::string::npos;
+    if (last_cell_) {
+      out_ << *last_cell_ << '\n';
+    } else {
+      out_ << kCsvBegin;
+    }
     Quote(key);
     out_ << ',';
     Quote(value);
-    out_ << ',' << (exact_key ? "" : Encoded(item.key)) << ','
-         << (value == item.value ? "" : Encoded(item.value)) << '\n';
+    out_ << ',' << (exact_key ? "" : Encoded(item.key)) << ',';
+    last_cell_ = value == item.value ? "" : Encoded(item.value);
     return {};
+  }
+  void Finish() override {
+    if (last_cell_) {
+      out_ << '"' << *last_cell_ << "\"\n";
+    } else {
+      out_ << kCsvWithoutRecords;
+    }
   }
 
  private:
@@ -115,6 +145,7 @@ class CsvWriter : public RecordWriter {
   }
 
   std::ostream& out_;
+  std::optional<std::string> last_cell_;  // held back until it is known whether its row is the last
 };
 
 // The format of `consul kv export`.
@@ -135,7 +166,8 @@ class ConsulWriter : public RecordWriter {
     first_ = false;
     return {};
   }
-  void Finish() override { out_ << "\n]\n"; }
+  // The bracket is the last byte, so that no part of the output is valid JSON.
+  void Finish() override { out_ << "\n]"; }
 
  private:
   std::ostream& out_;
@@ -144,20 +176,23 @@ class ConsulWriter : public RecordWriter {
 };
 
 // Writes a shell script. The data goes to etcdctl's stdin, because command-line arguments cannot
-// hold zero bytes or large values.
+// hold zero bytes or large values. A shell runs a group in braces only after reading all of it, and
+// the trap fails a script that ends between two groups. A #! line alone would succeed.
 class EtcdWriter : public RecordWriter {
  public:
   explicit EtcdWriter(std::ostream& out) : out_(out) {
-    out_ << "#!/bin/sh\n"
-            "# Writes the exported keys to the etcd cluster that etcdctl is configured for.\n"
+    out_ << "{ # Writes the exported keys to the etcd cluster that etcdctl is configured for.\n"
             "set -e\n"
-            "export ETCDCTL_API=3\n";
+            "export ETCDCTL_API=3\n"
+            "trap 'echo \"the script failed or is truncated, so keys are missing\" >&2; exit 1' "
+            "EXIT\n"
+            "}\n";
   }
   Validation<> Add(const Item& item) override {
     const std::size_t bytes = item.key.size() + item.value.size();
     if (puts_ == kMaxPuts || (puts_ > 0 && bytes_ + bytes > kMaxBytes)) EndTransaction();
     // The transaction has an empty list of comparisons, followed by the puts.
-    if (puts_ == 0) out_ << "etcdctl txn >/dev/null <<'END'\n\n";
+    if (puts_ == 0) out_ << "{ etcdctl txn >/dev/null <<'END'\n\n";
     out_ << "put -- \"" << Quoted(item.key) << "\" \"" << Quoted(item.value) << "\"\n";
     ++puts_;
     bytes_ += bytes;
@@ -165,6 +200,7 @@ class EtcdWriter : public RecordWriter {
   }
   void Finish() override {
     if (puts_ > 0) EndTransaction();
+    out_ << "{ trap - EXIT; }\n";
   }
 
  private:
@@ -173,7 +209,7 @@ class EtcdWriter : public RecordWriter {
   static constexpr std::size_t kMaxBytes = std::size_t{1} << 20;
 
   void EndTransaction() {
-    out_ << "\n\nEND\n";
+    out_ << "\n\nEND\n}\n";
     puts_ = 0;
     bytes_ = 0;
   }
@@ -193,7 +229,8 @@ std::unique_ptr<RecordWriter> MakeWriter(std::ostream& out) {
 
 const std::vector<ExportFormat>& ExportFormats() {
   static const std::vector<ExportFormat> all = {
-      {"lines", "tab-separated key and value, escaped as in scan output", MakeWriter<LineWriter>},
+      {"lines", "tab-separated key and value, escaped as in scan output, and the remaining TTL",
+       MakeWriter<LineWriter>, true},
       {"jsonl",
        "one JSON object per line, with key, value (or key_base64, value_base64) and the remaining "
        "TTL",

@@ -21,8 +21,9 @@ class RecordWriter {
   virtual ~RecordWriter() = default;
   // Fails with the reason, and writes nothing, if the format cannot represent the item.
   virtual Validation<> Add(const Item& item) = 0;
-  // Called once after the last item.
-  virtual void Finish() {}
+  // Called once after the last item, unless the export has failed. The output is recognizably
+  // incomplete without it.
+  virtual void Finish() = 0;
 };
 
 struct ExportFormat {

@@ -8,6 +8,13 @@ bool IsConsul(const JsonObject& object) {
   return object.Has("key") && (object.Has("flags") || object.Has("lockindex"));
 }
 
+// `consul kv export` omits the sessions, but Consul's locks and semaphores have these flags. They
+// are compared as doubles, because jq rounds them.
+bool IsConsulLock(double flags) {
+  return flags == static_cast<double>(0x2ddccbc058a50c18U) ||
+         flags == static_cast<double>(0xe0f69a2baa414de0U);
+}
+
 std::optional<Record> ConvertConsul(const JsonObject& object, RecordSink& sink) {
   const JsonValue* key = object.Find("key");
   if (key == nullptr || key->kind != JsonValue::Kind::kString) {
@@ -16,14 +23,10 @@ std::optional<Record> ConvertConsul(const JsonObject& object, RecordSink& sink) 
   }
   auto value = DecodeMember(object, "value", sink);
   if (!value) return std::nullopt;
-  if (const JsonValue* flags = object.Find("flags");
-      flags != nullptr && flags->AsNumber().value_or(0) != 0) {
-    sink.CountLoss("had flags, which are not imported");
-  }
-  if (const JsonValue* session = object.Find("session");
-      session != nullptr && session->kind == JsonValue::Kind::kString && !session->text.empty()) {
-    if (!sink.KeepAttached("had a lock by a Consul session")) return std::nullopt;
-  }
+  const double flags = object.Has("flags") ? object.Find("flags")->AsNumber().value_or(0) : 0;
+  const bool locked = !object.Text("session").empty() || IsConsulLock(flags);
+  if (locked && !sink.KeepAttached("had a lock by a Consul session")) return std::nullopt;
+  if (flags != 0) sink.CountLoss("had flags, which are not imported");
   return Record{.key = key->text, .value = *std::move(value)};
 }
 

@@ -8,6 +8,7 @@
 #include "tools/import/csv_reader.h"
 #include "tools/import/format.h"
 #include "tools/import/text.h"
+#include "tools/import/ttl.h"
 
 namespace quorate::tools {
 namespace {
@@ -30,6 +31,8 @@ struct Layout {
   // The columns that `quorate export` writes for data that is not UTF-8 or looks like a formula.
   std::size_t key_base64 = kNoColumn;
   std::size_t value_base64 = kNoColumn;
+  std::size_t ttl_ms = kNoColumn;
+  std::size_t ttl = kNoColumn;
 };
 
 std::string ColumnName(const std::string& cell) {
@@ -87,8 +90,10 @@ std::optional<Layout> FindHeader(const std::vector<Row>& rows, char separator) {
                            .columns = rows[i].size(),
                            .key = column("key"),
                            .value = column("value"),
-                           .key_base64 = column("key_base64"),
-                           .value_base64 = column("value_base64")};
+                           .key_base64 = std::min(column("key_base64"), column("keybase64")),
+                           .value_base64 = std::min(column("value_base64"), column("valuebase64")),
+                           .ttl_ms = std::min(column("ttl_ms"), column("ttlms")),
+                           .ttl = column("ttl")};
     if (layout.key != kNoColumn && layout.value != kNoColumn) return layout;
     if (!IsTitle(rows[i])) break;
   }
@@ -185,45 +190,82 @@ bool DiffersFromBase64(const Row& row, std::size_t plain, std::size_t encoded,
   return shown != exact;
 }
 
+std::string_view CellOrEmpty(const Row& row, std::size_t column) {
+  return column < row.size() ? Trimmed(row[column]) : "";
+}
+
+// The error is the reason to skip the row.
+Parsed<Record> ConvertRow(const Row& row, const Layout& layout) {
+  if (WidthOf(row) > layout.columns) {
+    return tl::make_unexpected("more cells than columns: check for an unquoted " +
+                               NameOf(layout.separator) + " inside a cell");
+  }
+  auto key = CellOf(row, layout.key, layout.key_base64);
+  auto value = CellOf(row, layout.value, layout.value_base64);
+  if (!key || !value) {
+    return tl::make_unexpected("the value is missing, or a base64 column is invalid");
+  }
+  if (DiffersFromBase64(row, layout.key, layout.key_base64, *key) ||
+      DiffersFromBase64(row, layout.value, layout.value_base64, *value)) {
+    return tl::make_unexpected("a cell differs from its base64 column: clear the outdated one");
+  }
+  const auto ttl = ParseRecordTtl(CellOrEmpty(row, layout.ttl_ms), CellOrEmpty(row, layout.ttl));
+  if (!ttl) return tl::make_unexpected(ttl.error());
+  return Record{.key = *std::move(key), .value = *std::move(value), .ttl = *ttl};
+}
+
+// Returns false if the import must stop.
+bool AddRow(const Row& row, std::uint64_t line, const Layout& layout, RecordSink& sink) {
+  Parsed<Record> record = ConvertRow(row, layout);
+  if (!record) {
+    sink.SkipInvalid(line, record.error());
+    return true;
+  }
+  for (const std::string& cell : row) {
+    const std::size_t invalid_at = FindInvalidUtf8(cell);
+    if (invalid_at == kNoColumn) continue;
+    sink.Fail(line, DescribeInvalidUtf8(static_cast<unsigned char>(cell[invalid_at])));
+    return false;
+  }
+  // An import cannot be resumed in the middle of a file with a header, because the header would be
+  // lost.
+  record->line = layout.header ? 0 : line;
+  return sink.Add(*std::move(record));
+}
+
+// Concatenated exports repeat it.
+bool IsExportHeader(const Row& row) {
+  return std::ranges::equal(row, std::array{"key", "value", "key_base64", "value_base64"});
+}
+
 void ReadRows(Source& source, RecordSink& sink, const Layout& layout) {
   CsvReader reader(source, layout.separator, layout.padded);
   Row row;
   std::size_t number = 0;
   std::uint64_t line = source.line();
   for (; reader.Next(row); line = source.line()) {
-    if (++number <= layout.preamble_rows || IsEmptyRow(row)) continue;
+    ++number;
+    if (IsExportHeader(row)) {
+      if (reader.last_quoted() && !reader.first_quoted()) sink.marks().Begin();
+      continue;
+    }
+    // The input ends within the header of a further export.
+    if (source.ended_inside_line() && layout.key_base64 != kNoColumn && row[0] == "key" &&
+        row.size() < layout.columns) {
+      sink.marks().Begin();
+    }
+    if (sink.marks().open() && source.ended_inside_line()) break;
+    if (sink.marks().open() && reader.last_quoted()) sink.marks().End();
+    if (number <= layout.preamble_rows || IsEmptyRow(row)) continue;
     if (!layout.header && number <= kMaxPreambleRows && HasBothColumnNames(row)) {
       return sink.Fail(line,
                        "found the header key and value below the first row: delete the lines above "
                        "it if they are a title, or add the header above them if they are records");
     }
-    if (WidthOf(row) > layout.columns) {
-      sink.SkipInvalid(line, "more cells than columns: check for an unquoted " +
-                                 NameOf(layout.separator) + " inside a cell");
-      continue;
-    }
-    auto key = CellOf(row, layout.key, layout.key_base64);
-    auto value = CellOf(row, layout.value, layout.value_base64);
-    if (!key || !value) {
-      sink.SkipInvalid(line, "the value is missing, or a base64 column is invalid");
-      continue;
-    }
-    if (DiffersFromBase64(row, layout.key, layout.key_base64, *key) ||
-        DiffersFromBase64(row, layout.value, layout.value_base64, *value)) {
-      sink.SkipInvalid(line, "a cell differs from its base64 column: clear the outdated one");
-      continue;
-    }
-    for (const std::string& cell : row) {
-      const std::size_t invalid_at = FindInvalidUtf8(cell);
-      if (invalid_at == kNoColumn) continue;
-      return sink.Fail(line, DescribeInvalidUtf8(static_cast<unsigned char>(cell[invalid_at])));
-    }
-    // An import cannot be resumed in the middle of a file with a header, because the header would
-    // be lost.
-    const std::uint64_t resume_line = layout.header ? 0 : line;
-    if (!sink.Add({.key = *std::move(key), .value = *std::move(value), .line = resume_line}))
-      return;
+    if (!AddRow(row, line, layout, sink)) return;
   }
+  if (!reader.failure().empty() && source.Peek() >= 0) return sink.Fail(line, reader.failure());
+  if (sink.FailIfExportIsOpen("delete the quotes in its header")) return;
   if (!reader.failure().empty()) return sink.Fail(line, reader.failure());
   if (layout.header && layout.separator == '\t' && number == 1) {
     sink.Warn(1, "the table has only a header. Use --format lines if this line is a record");
@@ -260,7 +302,7 @@ std::optional<std::string> DetectCsv(const Source::Head& head) {
 
 // Tab-separated input without a header is left to the `lines` format.
 std::optional<std::string> DetectTsv(const Source::Head& head) {
-  if (head.text.starts_with(kCsvExportHeader)) return std::nullopt;
+  if (IsCsvExport(head.text)) return std::nullopt;
   const auto rows = CompleteRowsOf(head, '\t', false);
   const auto layout = FindHeader(rows, '\t');
   if (!layout) return std::nullopt;
@@ -282,12 +324,10 @@ const Format kCsvFormat = {
     .description =
         "two columns, or a header that names the key and value columns, separated by comma, ; or |",
     .detect = DetectCsv,
-    .read = ReadCsv,
-    .may_be_empty = true};
+    .read = ReadCsv};
 const Format kTsvFormat = {.name = "tsv",
                            .description = "like csv, but tab-separated, with literal backslashes",
                            .detect = DetectTsv,
-                           .read = ReadTsv,
-                           .may_be_empty = true};
+                           .read = ReadTsv};
 
 }  // namespace quorate::tools

@@ -13,6 +13,7 @@ bool CsvReader::Next(std::vector<std::string>& cells) {
     if (cells.size() == kMaxCells) failure_ = "a row has more than 1000 cells";
     if (!failure_.empty()) return false;
     terminator = ReadCell(cells.emplace_back());
+    if (cells.size() == 1) first_quoted_ = last_quoted_;
   }
   return failure_.empty();
 }
@@ -20,6 +21,7 @@ bool CsvReader::Next(std::vector<std::string>& cells) {
 int CsvReader::ReadCell(std::string& cell) {
   while (padded_ && source_.Peek() == ' ') source_.Get();
   const bool quoted = source_.Peek() == '"';
+  last_quoted_ = quoted;
   if (quoted && !ReadQuoted(cell)) return -1;
   for (;;) {
     if (!quoted && !ReadRun(static_cast<char>(separator_), cell)) return -1;

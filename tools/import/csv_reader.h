@@ -16,6 +16,9 @@ class CsvReader {
 
   // Reads the next row. Returns false at the end of the input or on an error.
   bool Next(std::vector<std::string>& cells);
+  // Whether the first and the last cell of that row were in quotes.
+  bool first_quoted() const { return first_quoted_; }
+  bool last_quoted() const { return last_quoted_; }
   // The error if a row is malformed or too large, and empty otherwise.
   const std::string& failure() const { return failure_; }
 
@@ -35,6 +38,8 @@ class CsvReader {
   Source& source_;
   int separator_;
   bool padded_;
+  bool first_quoted_ = false;
+  bool last_quoted_ = false;
   std::size_t row_bytes_ = 0;
   std::string failure_;
 };

@@ -148,14 +148,23 @@ bool HasEnvNames(const HeadRecords& records, const HeadLines& lines) {
          std::ranges::any_of(lines, [](auto line) { return line.starts_with("export "); });
 }
 
+bool HasQuotedValue(std::string_view line) {
+  return IsAssignmentLine(line) &&
+         Trimmed(AfterSettingName(line).substr(1)).find_first_of("\"'") == 0;
+}
+
 // Properties have dotted names by convention, and no quotes around their values.
 bool HasPropertyNames(const HeadLines& lines) {
   const auto is_dotted = [](std::string_view line) { return line.find('.') < line.find('='); };
-  const auto is_quoted = [](std::string_view line) {
-    return IsAssignmentLine(line) &&
-           Trimmed(AfterSettingName(line).substr(1)).find_first_of("\"'") == 0;
-  };
-  return std::ranges::any_of(lines, is_dotted) && std::ranges::none_of(lines, is_quoted);
+  return std::ranges::any_of(lines, is_dotted) && std::ranges::none_of(lines, HasQuotedValue);
+}
+
+// Whether a backslash may be data, as in C:\temp, which the rules of properties would change.
+bool MayHaveLiteralBackslash(std::string_view line) {
+  for (auto at = line.find('\\'); at < line.size() - 1; at = line.find('\\', at + 2)) {
+    if (line.substr(at + 1, 1).find_first_of("\\u=:#! \r") != 0) return true;
+  }
+  return false;
 }
 
 DetectedFormat EnvDetected() {
@@ -177,17 +186,32 @@ std::optional<Detection> DetectAssignments(const Source::Head& head, const HeadL
   const bool properties = LooksLikeProperties(lines);
   if (!as_env && !properties) return std::nullopt;
   if (kCsvFormat.detect(head)) {
-    return Undetectable(
-        "is ambiguous: use --format env or --format properties if a key ends at =, or --format csv "
-        "if it is a table");
+    return Undetectable(std::string("is ambiguous: use ") + (as_env ? "--format env or " : "") +
+                        "--format properties if a key ends at =, or --format csv if it is a table");
   }
   if (!properties) return EnvDetected();
+  // Properties would store such a comment as a key.
+  const auto is_ini_comment = [](std::string_view line) { return Trimmed(line).starts_with(';'); };
+  if (std::ranges::any_of(SplitHead(head), is_ini_comment)) {
+    return Undetectable("has comments that start with ;, as in INI: start them with # instead");
+  }
   if (HasPropertyNames(lines) || as_env == ParseHeadAs(kPropertiesFormat, head)) {
     return PropertiesDetected();
   }
-  return Undetectable(
-      "is ambiguous: use --format env if quotes enclose values, or --format properties if they are "
-      "data and backslashes are escapes. Convert TOML to JSON first");
+  if (as_env) {
+    return Undetectable(
+        "is ambiguous: use --format env if quotes enclose values, or --format properties if they "
+        "are data and backslashes are escapes. Convert TOML to JSON first");
+  }
+  if (std::ranges::any_of(lines, HasQuotedValue) ||
+      std::ranges::any_of(lines, MayHaveLiteralBackslash)) {
+    return Undetectable(
+        "is not a valid .env file, and has quotes or backslashes: use --format properties if "
+        "quotes "
+        "are data and backslashes are escapes. Otherwise remove the quotes and double the "
+        "backslashes first");
+  }
+  return PropertiesDetected();
 }
 
 // Recognises configuration files, which could otherwise pass for a table or for broken JSON.
@@ -248,8 +272,20 @@ std::optional<DetectedFormat> DetectByContent(const Source::Head& head) {
 
 }  // namespace
 
+Validation<> ValidateWholeInput(std::string_view text) {
+  const bool blank = text.find_first_not_of(" \t\r\n") == std::string_view::npos;
+  if (blank && !text.ends_with(kJsonWithoutRecords)) {
+    return tl::make_unexpected("is empty: check whether the command that produced it failed");
+  }
+  if (StartsFirstLineOfExport(text) && !text.ends_with('\n')) {
+    return tl::make_unexpected("is truncated within the first line of an export");
+  }
+  return {};
+}
+
 Detection DetectFormat(const Source::Head& head, std::string_view path,
                        const FormatOptions& options) {
+  if (IsLinesExport(head)) return DetectedFormat{&kLinesFormat, "an export"};
   const std::string extension = ExtensionOf(path);
   if (auto configuration = DetectConfiguration(head, extension)) return *configuration;
   const std::optional<DetectedFormat> found = DetectByContent(head);

@@ -5,6 +5,7 @@
 #include <string_view>
 #include <tl/expected.hpp>
 
+#include "client/common/validation.h"
 #include "tools/import/format.h"
 
 namespace quorate::tools {
@@ -13,6 +14,10 @@ struct DetectedFormat {
   const Format* format = nullptr;
   std::string description{};
 };
+
+// Rejects an input that is empty, or that ends within the first line of an export. The error is
+// phrased to follow the file name.
+Validation<> ValidateWholeInput(std::string_view text);
 
 // `path` is "-" for stdin. The error says why the input is ambiguous or unsupported, and is phrased
 // to follow the file name.

@@ -131,7 +131,6 @@ const Format kEnvFormat = {
     .name = "env",
     .description = "NAME=value lines of a .env file, without variable expansion",
     .detect = nullptr,
-    .read = ReadEnv,
-    .may_be_empty = true};
+    .read = ReadEnv};
 
 }  // namespace quorate::tools

@@ -15,8 +15,9 @@ std::optional<Record> ConvertEtcd(const JsonObject& object, RecordSink& sink) {
   auto value = DecodeMember(object, "value", sink);
   if (!value) return std::nullopt;
   sink.NoteEtcdRecord();
-  if (object.Number("lease") != 0 && !sink.KeepAttached("had a lease")) return std::nullopt;
-  return Record{.key = *std::move(key), .value = *std::move(value)};
+  Record record{.key = *std::move(key), .value = *std::move(value)};
+  if (!ApplyExpiry(object, "", record, sink)) return std::nullopt;
+  return record;
 }
 
 }  // namespace

@@ -5,7 +5,9 @@
 //   format.h       the table of formats
 //   detection.h    chooses the format from the file's name and first lines
 //   record_sink.h  receives the parsed records and counts the skipped ones
-//   lines.cc       the output of `scan`: key, tab, value, with escapes
+//   export_marks.h tells a complete export from a truncated one
+//   ttl.h          the TTL fields that several formats have
+//   lines.cc       the output of `scan` and `export`: key, tab, value, with escapes
 //   csv.cc         CSV and TSV (csv_reader.h splits the rows)
 //   debian.cc      Debian package indexes
 //   env.cc, properties.cc          .env files and Java properties
@@ -45,7 +47,6 @@ struct Format {
   // Null for the formats that DetectFormat() recognises itself.
   std::optional<std::string> (*detect)(const Source::Head& head);
   void (*read)(Source& source, RecordSink& sink, const FormatOptions& options);
-  bool may_be_empty = false;  // a file without records can have zero bytes
 };
 
 // All formats, in the order in which detection tries them.
@@ -59,6 +60,8 @@ std::optional<std::string> DescribeUnsupportedFormat(std::string_view head);
 // Whether the input may be the output of `scan`: its keys are sorted, and not all of them are
 // quoted.
 bool LooksLikeScanOutput(const Source::Head& head);
+// Whether the input has a mark of an export in the `lines` format.
+bool IsLinesExport(const Source::Head& head);
 // Whether the input is valid as CSV with this separator.
 bool IsTableWith(const Source::Head& head, std::string_view separator);
 

@@ -33,7 +33,7 @@ struct ImportArguments {
   std::string prefix;
   std::string separator;
   bool dry_run = false;
-  bool omit_attached = false;
+  bool omit_attached = true;
 };
 
 class InputFile {
@@ -105,14 +105,14 @@ std::string DecompressingCommand(const Compression& packed, const ImportArgument
   if (arguments.format != kAuto) command += " --format " + arguments.format;
   if (!arguments.prefix.empty()) command += " " + ShellKeyOption("--prefix", arguments.prefix);
   if (!arguments.separator.empty()) command += " --separator " + ShellWord(arguments.separator);
-  if (arguments.omit_attached) command += " --omit-attached";
+  if (!arguments.omit_attached) command += " --omit-attached=false";
   if (arguments.dry_run) command += " --dry-run";
   return command;
 }
 
-// What is wrong with the file itself; nothing: go on. `format` is null unless the user gave one.
+// What is wrong with the file itself; nothing: go on.
 std::optional<std::string> ComplaintOf(const Settings& settings, Source& source,
-                                       const Format* format, const ImportArguments& arguments) {
+                                       const ImportArguments& arguments) {
   const Source::Head head = source.LookAhead();
   const std::string file = NameOfInput(arguments.file);
   if (const Compression* packed = source.compression()) {
@@ -122,9 +122,8 @@ std::optional<std::string> ComplaintOf(const Settings& settings, Source& source,
   }
   if (const auto foreign = DescribeUnsupportedFormat(head.text)) return file + " " + *foreign;
   if (!source.encoding_error().empty()) return file + " " + source.encoding_error();
-  if (head.text.empty() && source.error() == 0 && format != nullptr && !format->may_be_empty) {
-    return file + " is empty: check whether the command that produced it failed";
-  }
+  if (!head.complete || source.error() != 0) return std::nullopt;
+  if (const auto valid = ValidateWholeInput(head.text); !valid) return file + " " + valid.error();
   return std::nullopt;
 }
 
@@ -166,13 +165,13 @@ FormatOptions Import::Options() const {
 // False: there is nothing to read, or nothing that can be.
 bool Import::Begin() {
   format_ = FindFormat(arguments_.format);
-  if (const auto complaint = ComplaintOf(settings_, source_, format_, arguments_)) {
+  if (const auto complaint = ComplaintOf(settings_, source_, arguments_)) {
     intake_.Fail(0, *complaint);
     return false;
   }
-  if (format_ != nullptr) return true;
   const Source::Head head = source_.LookAhead();
   if (head.complete && head.text.find_first_not_of(" \t\r\n") == std::string_view::npos) return false;
+  if (format_ != nullptr) return true;
   const auto detected = DetectFormat(head, arguments_.file, Options());
   if (!detected) {
     intake_.Fail(0, NameOfInput(arguments_.file) + " " + detected.error());
@@ -303,11 +302,12 @@ Command AddImport(Syntax app) {
       .NotInConfig();
   import
       .Flag("--omit-attached", arguments->omit_attached,
-            "Omit keys that have an etcd lease or a Consul session, instead of making them permanent")
+            "Omit keys that have a lease or a session, which is the default. --omit-attached=false makes them permanent")
       .NotInConfig();
   import.Footer(
       "Puts are retried until they are known to be committed, however long an outage lasts. They are\n"
       "idempotent, so an import can be run again. An import that stops early reports the line to resume from.\n"
+      "An empty input and a truncated export are errors.\n"
       "Exit: 0 all records written, 1 some records were invalid, 2 no records written, 8 some outcomes unknown.\n"
       "Examples:\n"
       "  etcdctl get \"\" --prefix -w json | quorate import -\n"

@@ -167,6 +167,11 @@ bool BeginsWithIncompleteRecord(const JsonLayout& layout, const Source::Head& he
   return second && DialectOf(*second) != nullptr;
 }
 
+void CountMarks(std::string_view ending, ExportMarks& marks) {
+  if (ending.ends_with(kJsonBegin) || ending == kJsonBeginAndEnd) marks.Begin();
+  if (ending.ends_with(kJsonEnd)) marks.End();
+}
+
 bool AddObject(const JsonObject& object, const JsonDialect* dialect, bool by_lines,
                DumpCheck& check, RecordSink& sink) {
   if (!check.OnObject(object, *dialect)) return false;
@@ -180,9 +185,6 @@ bool AddObject(const JsonObject& object, const JsonDialect* dialect, bool by_lin
                             : dialect->from_member(object);
   auto record = dialect->convert(expanded ? *expanded : object, sink);
   if (!record) return sink.failure().empty();
-  if (dialect == &kPlainDialect && object.Number("ttl") > 0 && !object.Has("ttl_ms")) {
-    sink.CountLoss("had a ttl field, which is ignored: give the TTL in milliseconds as ttl_ms");
-  }
   record->line = by_lines ? object.line : 0;  // only line-based input can be resumed
   return sink.Add(*std::move(record));
 }
@@ -210,11 +212,14 @@ void ReadJson(Source& source, RecordSink& sink, const FormatOptions& options,
                                             MemberNames(layout.first) +
                                             ". Use --format json to import these fields as keys");
   }
+  bool marked = false;  // the latest object has the mark of an export's end
   DumpCheck check(sink, options.guessed, options.guessed && layout.in_array && dialect == nullptr);
   JsonStreamReader reader(
       layout.shape,
       {.on_object =
            [&](const JsonObject& object) {
+             CountMarks(object.ending, sink.marks());
+             marked = object.ending.ends_with(kJsonEnd);
              const JsonDialect* chosen =
                  dialect != nullptr ? dialect : DialectOrPlain(object, options.guessed);
              return AddObject(object, chosen, layout.by_lines, check, sink);
@@ -234,7 +239,8 @@ void ReadJson(Source& source, RecordSink& sink, const FormatOptions& options,
     sink.SkipInvalid(source.line(), reason);
     SkipLine(source);
   }
-  check.Finish();
+  if (marked && source.ended_inside_line()) sink.marks().Begin();  // the mark includes its newline
+  if (!sink.FailIfExportIsOpen("pass it through jq -c .")) check.Finish();
 }
 
 std::optional<std::string> DetectJson(const Source::Head& head, const JsonDialect& dialect) {
@@ -298,8 +304,7 @@ const Format kJsonLinesFormat = {
     .read =
         [](Source& source, RecordSink& sink, const FormatOptions& options) {
           ReadJson(source, sink, {.guessed = options.guessed, .json_lines = true}, nullptr);
-        },
-    .may_be_empty = true};
+        }};
 const Format kJsonFormat = {
     .name = "json",
     .description = "an array of such objects, or one object that maps keys to values",

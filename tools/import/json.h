@@ -37,6 +37,12 @@ void ReadJson(Source& source, RecordSink& sink, const FormatOptions& options,
 // Returns the dialect's description if the first object is of `dialect`.
 std::optional<std::string> DetectJson(const Source::Head& head, const JsonDialect& dialect);
 
+// Converts the plain fields key and value, or their base64 forms, like JsonDialect::convert.
+std::optional<Record> ConvertKeyAndValue(const JsonObject& object, RecordSink& sink);
+// Handles the fields ttl_ms and lease. `ttl` is as for ParseRecordTtl(). Returns false, after
+// reporting the reason, if the record is not imported.
+bool ApplyExpiry(const JsonObject& object, std::string_view ttl, Record& record, RecordSink& sink);
+
 // Whether the object is a response of etcd's v2 API, or a directory in one.
 bool IsEtcdV2(const JsonObject& object);
 void ReadEtcdV2(Source& source, RecordSink& sink);

@@ -1,9 +1,11 @@
 // The input of the JSON library's parser.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <iterator>
 #include <string>
+#include <string_view>
 
 #include "tools/import/source.h"
 
@@ -30,12 +32,15 @@ class JsonInput {
   void Advance() {
     const int byte = source_->Get();
     ++token_bytes_;
+    recent_ = {recent_[1], recent_[2], recent_[3], static_cast<char>(byte)};
     if (byte == '"' && !escaped_) {
       token_bytes_ = 0;
       in_string_ = !in_string_;
     }
     escaped_ = byte == '\\' && !escaped_;
   }
+  // The last bytes that the parser has read.
+  std::string_view recent() const { return {recent_.data(), recent_.size()}; }
   bool too_long() const { return token_bytes_ > kMaxTokenBytes; }
 
   // Returns the content of the string that the parser has just reported as `parsed`.
@@ -52,6 +57,7 @@ class JsonInput {
   bool one_line_ = false;
   bool escaped_ = false;
   bool in_string_ = false;
+  std::array<char, 4> recent_{};
   std::size_t token_bytes_ = 0;  // since the last quote
   // The last string as it was written, without its quotes. Empty if the parser has read it.
   std::string hidden_;

@@ -1,11 +1,8 @@
 // Converts the plain JSON objects that `quorate export` writes: key, value and ttl_ms.
-#include <algorithm>
-#include <cmath>
-
 #include "src/format/base64.h"
 #include "src/format/escape.h"
-#include "tools/common/settings.h"
 #include "tools/import/json.h"
+#include "tools/import/ttl.h"
 
 namespace quorate::tools {
 namespace {
@@ -27,15 +24,6 @@ std::optional<std::string> PlainMember(const JsonObject& object, const std::stri
   return encoded == nullptr ? std::nullopt : DecodeBase64(encoded->text);
 }
 
-// Returns 0 if the key does not expire, and nullopt if the TTL is invalid.
-std::optional<std::chrono::milliseconds> PlainTtl(const JsonObject& object) {
-  const JsonValue* member = object.Find("ttl_ms");
-  const bool absent = member == nullptr || member->kind == JsonValue::Kind::kNull;
-  const std::optional<double> ms = absent ? 0 : member->AsNumber();
-  if (!ms || std::chrono::duration<double, std::milli>(*ms) > kLongestTtl) return std::nullopt;
-  return std::chrono::milliseconds(std::llround(std::ceil(std::max(*ms, 0.0))));
-}
-
 std::string DescribeMissingMember(const JsonObject& object, const std::optional<std::string>& key) {
   const JsonValue* value = object.Find("value");
   if (key && value != nullptr && value->kind == JsonValue::Kind::kNull) {
@@ -45,19 +33,38 @@ std::string DescribeMissingMember(const JsonObject& object, const std::optional<
   return "the object needs a string \"key\" and a \"value\" (or key_base64, value_base64)";
 }
 
-std::optional<Record> ConvertPlain(const JsonObject& object, RecordSink& sink) {
+}  // namespace
+
+std::optional<Record> ConvertKeyAndValue(const JsonObject& object, RecordSink& sink) {
   auto key = PlainMember(object, "key", false);
   auto value = PlainMember(object, "value", true);
   if (!key || !value) {
     sink.SkipInvalid(object.line, DescribeMissingMember(object, key));
     return std::nullopt;
   }
-  const auto ttl = PlainTtl(object);
-  if (!ttl) {
-    sink.SkipInvalid(object.line, "\"ttl_ms\" must be a number of milliseconds, at most ten years");
-    return std::nullopt;
+  return Record{.key = *std::move(key), .value = *std::move(value)};
+}
+
+bool ApplyExpiry(const JsonObject& object, std::string_view ttl, Record& record, RecordSink& sink) {
+  const auto parsed = ParseRecordTtl(object.Text("ttl_ms"), ttl);
+  if (!parsed) {
+    sink.SkipInvalid(object.line, parsed.error());
+    return false;
   }
-  return Record{.key = *std::move(key), .value = *std::move(value), .ttl = *ttl};
+  record.ttl = *parsed;
+  // Programs write the id in decimal or in hexadecimal, and jq may write it with an exponent.
+  const std::string_view lease = object.Text("lease");
+  const bool leased = lease.find_first_not_of("0x") != std::string_view::npos &&
+                      lease.find_first_not_of("0123456789abcdefx.+-") == std::string_view::npos;
+  return !leased || sink.KeepAttached("had a lease");
+}
+
+namespace {
+
+std::optional<Record> ConvertPlain(const JsonObject& object, RecordSink& sink) {
+  auto record = ConvertKeyAndValue(object, sink);
+  return record && ApplyExpiry(object, object.Text("ttl"), *record, sink) ? std::move(record)
+                                                                          : std::nullopt;
 }
 
 }  // namespace

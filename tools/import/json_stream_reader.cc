@@ -30,6 +30,12 @@ const JsonValue* JsonObject::Find(const std::string& name) const {
   return found == members.end() ? nullptr : &found->second;
 }
 
+std::string_view JsonObject::Text(const std::string& name) const {
+  const JsonValue* value = Find(name);
+  return value == nullptr || value->kind == JsonValue::Kind::kNull ? std::string_view()
+                                                                   : value->text;
+}
+
 std::int64_t JsonObject::Number(const std::string& name) const {
   const JsonValue* value = Find(name);
   std::int64_t number = 0;
@@ -92,6 +98,7 @@ class JsonStreamReader::Events {
     if (nested_ > 0) return Close('}');
     const Place place = Leave();
     if (place == Place::kReply) return handlers_.on_reply(std::exchange(reply_, {}));
+    if (object_.line == source_->line()) object_.ending = input_.recent();
     return shape_ == JsonShape::kMembers || handlers_.on_object(std::exchange(object_, {}));
   }
   bool start_array(std::size_t) {

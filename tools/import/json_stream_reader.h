@@ -27,10 +27,13 @@ struct JsonObject {
   std::map<std::string, JsonValue> members{};  // by lower-case name
   std::uint64_t line = 0;
   bool too_large = false;  // a size limit was exceeded, so members may be incomplete
+  std::string ending{};    // its last four bytes as they were written, if it is on one line
 
   // Returns null if there is no such member.
   const JsonValue* Find(const std::string& name) const;
   bool Has(const std::string& name) const { return members.contains(name); }
+  // Returns "" if the member is missing or null.
+  std::string_view Text(const std::string& name) const;
   // Returns 0 if the member is missing or is not a number.
   std::int64_t Number(const std::string& name) const;
 };

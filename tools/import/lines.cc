@@ -1,16 +1,34 @@
-// Reads the output of `scan`: key, tab, value.
+// Reads the output of `scan` and `export`: key, tab, value. An export adds its marks and the TTLs.
 #include <algorithm>
+#include <utility>
 
 #include "client/common/validation.h"
 #include "src/format/escape.h"
 #include "tools/import/format.h"
 #include "tools/import/text.h"
+#include "tools/import/ttl.h"
 
 namespace quorate::tools {
 namespace {
 
 bool IsBlankLine(std::string_view line) {
   return line.find_first_not_of(" \t") == std::string_view::npos;
+}
+
+// Returns the line of a mark as ReadLine() does.
+std::string_view MarkLine(std::string_view mark) {
+  return mark.substr(0, mark.size() - 1);
+}
+
+bool IsMarkLine(std::string_view line, std::string_view mark) {
+  return Trimmed(line) == MarkLine(mark) && line.find('\t') == std::string_view::npos;
+}
+
+// Removes the TTL from the text after the key, and returns its number.
+std::string_view TakeTtlField(std::string_view& value) {
+  const std::size_t at = value.find(kLinesTtl);
+  if (at == std::string_view::npos) return "";
+  return std::exchange(value, value.substr(0, at)).substr(at + kLinesTtl.size());
 }
 
 bool IsInQuotes(std::string_view field) {
@@ -108,44 +126,87 @@ std::optional<std::string> DetectLines(const Source::Head& head) {
   return "tab-separated lines in scan format";
 }
 
-void ReadLines(Source& source, RecordSink& sink, const FormatOptions& options) {
-  const bool from_scan = options.guessed && LooksLikeScanOutput(source.LookAhead());
-  if (options.guessed && !CheckFirstLine(source.LookAhead(), from_scan, sink)) return;
-  std::string line;
-  for (std::uint64_t number = source.line(); source.ReadLine(line); number = source.line()) {
-    if (IsBlankLine(line)) continue;
-    const std::size_t tab = line.find('\t');
-    if (tab == std::string::npos) {
-      sink.SkipInvalid(number, "no tab between key and value");
-      continue;
+void WarnOfDoubtfulLine(const std::string& line, std::uint64_t number, bool guessed,
+                        RecordSink& sink) {
+  if (!sink.warning().empty()) return;
+  if (!guessed) {
+    if (const std::string_view invalid = FindInvalidEscape(line); !invalid.empty()) {
+      sink.Warn(number, "'" + Escape(invalid) +
+                            "' is not a valid escape and is imported unchanged. Use --format tsv "
+                            "if all backslashes are literal");
     }
-    const std::string_view key = std::string_view(line).substr(0, tab);
-    const std::string_view value = std::string_view(line).substr(tab + 1);
-    if (options.guessed) {
-      if (const auto valid = ValidateUnambiguous(key, value, from_scan); !valid) {
-        return sink.Fail(number, valid.error());
-      }
-      if (IsInQuotes(value)) {
-        sink.Warn(number,
-                  "the quotes are imported as part of the value. Use --format tsv if they are "
-                  "spreadsheet quoting");
-      }
-    } else if (sink.warning().empty()) {
-      if (const std::string_view invalid = FindInvalidEscape(line); !invalid.empty()) {
-        sink.Warn(number, "'" + Escape(invalid) +
-                              "' is not a valid escape and is imported unchanged. Use --format tsv "
-                              "if all backslashes are literal");
-      }
-      sink.WarnIfNotUtf8(number, line);
-    }
-    if (sink.accepted() == 0 && line == "key\tvalue") {
-      sink.Warn(number, "imported as a record. Use --format tsv if this line is a header");
-    }
-    if (!sink.Add({.key = Unescape(key), .value = Unescape(value), .line = number})) return;
+    sink.WarnIfNotUtf8(number, line);
+  }
+  if (guessed && IsInQuotes(std::string_view(line).substr(line.find('\t') + 1))) {
+    sink.Warn(number,
+              "the quotes are imported as part of the value. Use --format tsv if they are "
+              "spreadsheet quoting");
+  }
+  if (sink.accepted() == 0 && !sink.marks().open() && line == "key\tvalue") {
+    sink.Warn(number, "imported as a record. Use --format tsv if this line is a header");
   }
 }
 
+// Returns false if the import must stop.
+bool AddLine(const std::string& line, std::uint64_t number, bool guessed, bool from_scan,
+             RecordSink& sink) {
+  const std::size_t tab = line.find('\t');
+  if (tab == std::string::npos) {
+    sink.SkipInvalid(number, "no tab between key and value");
+    return true;
+  }
+  const std::string_view key = std::string_view(line).substr(0, tab);
+  std::string_view value = std::string_view(line).substr(tab + 1);
+  const auto ttl = ParseRecordTtl(TakeTtlField(value));
+  if (!ttl) {
+    sink.SkipInvalid(number, ttl.error());
+    return true;
+  }
+  if (guessed) {
+    if (const auto valid = ValidateUnambiguous(key, value, from_scan); !valid) {
+      sink.Fail(number, valid.error());
+      return false;
+    }
+  }
+  WarnOfDoubtfulLine(line, number, guessed, sink);
+  return sink.Add({.key = Unescape(key), .value = Unescape(value), .line = number, .ttl = *ttl});
+}
+
+void ReadLines(Source& source, RecordSink& sink, const FormatOptions& options) {
+  const bool exported = IsLinesExport(source.LookAhead());
+  const bool from_scan = options.guessed && (exported || LooksLikeScanOutput(source.LookAhead()));
+  if (options.guessed && !exported && !CheckFirstLine(source.LookAhead(), from_scan, sink)) return;
+  std::string line;
+  for (std::uint64_t number = source.line(); source.ReadLine(line); number = source.line()) {
+    // A line is cut short by the end of the input, or by the next export.
+    if (sink.marks().open() &&
+        (source.ended_inside_line() ||
+         (line.ends_with(MarkLine(kLinesBegin)) && !IsMarkLine(line, kLinesBegin))))
+      break;
+    if (IsMarkLine(line, kLinesBegin)) {
+      sink.marks().Begin();
+    } else if (IsMarkLine(line, kLinesEnd)) {
+      sink.marks().End();
+    } else if (!IsBlankLine(line) && !AddLine(line, number, options.guessed, from_scan, sink)) {
+      return;
+    }
+  }
+  sink.FailIfExportIsOpen("delete the line \"" + std::string(MarkLine(kLinesBegin)) + "\"");
+}
+
 }  // namespace
+
+// After `sort` or `tail`, the first line is not a mark. But a value in another format may hold one.
+bool IsLinesExport(const Source::Head& head) {
+  Source source(head.text);
+  for (std::string line; source.ReadLine(line);) {
+    if (IsMarkLine(line, kLinesBegin) || IsMarkLine(line, kLinesEnd)) return true;
+    if (!IsBlankLine(line) &&
+        (line.find('\t') == std::string::npos || AsciiLowerCase(line) == "key\tvalue"))
+      return false;
+  }
+  return false;
+}
 
 bool LooksLikeScanOutput(const Source::Head& head) {
   Source source(head.text);
@@ -167,9 +228,8 @@ bool LooksLikeScanOutput(const Source::Head& head) {
 
 const Format kLinesFormat = {
     .name = "lines",
-    .description = "tab-separated key and value, escaped as in scan output",
+    .description = "tab-separated key and value, as scan and export write them",
     .detect = DetectLines,
-    .read = ReadLines,
-    .may_be_empty = true};
+    .read = ReadLines};
 
 }  // namespace quorate::tools

@@ -104,7 +104,6 @@ void ReadProperties(Source& source, RecordSink& sink, const FormatOptions&) {
 const Format kPropertiesFormat = {.name = "properties",
                                   .description = "a Java .properties file in UTF-8 or ISO-8859-1",
                                   .detect = nullptr,
-                                  .read = ReadProperties,
-                                  .may_be_empty = true};
+                                  .read = ReadProperties};
 
 }  // namespace quorate::tools

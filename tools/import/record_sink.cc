@@ -57,9 +57,8 @@ void RecordSink::SkipUnsupported(const std::string& what) {
 }
 
 bool RecordSink::KeepAttached(const std::string& what) {
-  CountLoss(what + (omit_attached_
-                        ? ", and will not be imported"
-                        : ", and will stay until deleted: --omit-attached leaves such keys out"));
+  CountLoss(what +
+            (omit_attached_ ? ", and will not be imported" : ", and will stay until deleted"));
   return !omit_attached_;
 }
 
@@ -77,6 +76,13 @@ void RecordSink::WarnIfNotUtf8(std::uint64_t line, std::string_view text) {
 
 void RecordSink::Fail(std::uint64_t line, const std::string& reason) {
   if (failure_.empty()) failure_ = AtLine(line, reason);
+}
+
+bool RecordSink::FailIfExportIsOpen(std::string_view remedy) {
+  if (!marks_.open()) return false;
+  Fail(0, "the export is truncated: export it again. If you removed its end on purpose, " +
+              std::string(remedy));
+  return true;
 }
 
 std::string RecordSink::RevisionWarning() const {

@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "tools/common/bulk_writer.h"
+#include "tools/import/export_marks.h"
 
 namespace quorate::tools {
 
@@ -21,7 +22,7 @@ class RecordSink {
   static constexpr std::size_t kMaxValueBytes = 1536 << 10;
 
   // `consume` receives each valid record, and returns false to stop the import.
-  explicit RecordSink(std::function<bool(Record)> consume, bool omit_attached = false)
+  explicit RecordSink(std::function<bool(Record)> consume, bool omit_attached = true)
       : consume_(std::move(consume)), omit_attached_(omit_attached) {}
 
   // Returns false if the reader must stop. Skips a record whose key is empty, or whose key or value
@@ -45,9 +46,14 @@ class RecordSink {
   void WarnIfNotUtf8(std::uint64_t line, std::string_view text);
   // Records an error after which the rest of the input cannot be read. Keeps only the first one.
   void Fail(std::uint64_t line, const std::string& reason);
+  // Fails, and returns true, if an export has not ended. Call it where the input stops. `remedy`
+  // says how to remove the mark of the beginning.
+  bool FailIfExportIsOpen(std::string_view remedy);
   // Records an error of the input itself, which may have caused the first one.
   void ReplaceFailure(const std::string& reason) { failure_ = reason; }
 
+  ExportMarks& marks() { return marks_; }
+  const ExportMarks& marks() const { return marks_; }
   std::uint64_t accepted() const { return accepted_; }
   std::uint64_t skipped() const { return skipped_; }  // invalid and unsupported records
   // The reason why the first invalid record was skipped: "line 12: ..."
@@ -64,6 +70,7 @@ class RecordSink {
 
   std::function<bool(Record)> consume_;
   bool omit_attached_;
+  ExportMarks marks_;
   bool from_etcd_ = false;
   std::uint64_t accepted_ = 0;
   std::uint64_t skipped_ = 0;

@@ -50,7 +50,8 @@ bool ApplyRedisTtl(const JsonObject& object, Record& record, RecordSink& sink) {
     return false;
   }
   if (left > kLongestTtl) {
-    sink.CountLoss("had a TTL of over ten years, which is imported as no expiry");
+    sink.CountLoss("had a TTL of over ten years, which is shortened to ten years");
+    record.ttl = kLongestTtl;
   } else if (left.count() == 0) {
     sink.CountLoss("had a TTL of 0, which Redis reports in a key's last 500 ms, and will expire");
     record.ttl = std::chrono::milliseconds(500);
@@ -75,8 +76,8 @@ std::optional<Record> ConvertRedis(const JsonObject& object, RecordSink& sink) {
     sink.SkipUnsupported("of type " + type->text + " skipped: only strings are imported");
     return std::nullopt;
   }
-  auto record = kPlainDialect.convert(object, sink);
-  if (!record) return record;
+  auto record = ConvertKeyAndValue(object, sink);
+  if (!record || !ApplyExpiry(object, "", *record, sink)) return std::nullopt;
   DecodeIfBase64(object, record->value);
   if (!ApplyRedisTtl(object, *record, sink)) return std::nullopt;
   if (const auto database = object.Number("db"); database != 0) {
@@ -113,7 +114,6 @@ const Format kRedisFormat = {
     .description = "output of redis-dump -u HOST:PORT, or a JSON export of RIOT",
     .detect = [](const Source::Head& head) { return DetectJson(head, kRedisDialect); },
     .read = [](Source& source, RecordSink& sink,
-               const FormatOptions& options) { ReadJson(source, sink, options, &kRedisDialect); },
-    .may_be_empty = true};
+               const FormatOptions& options) { ReadJson(source, sink, options, &kRedisDialect); }};
 
 }  // namespace quorate::tools

@@ -11,17 +11,22 @@ namespace quorate::tools {
 namespace {
 
 // The rest of a file could be detected as another format.
-std::string ResumeAdvice(const ImportReport& report, const std::string& line) {
+std::string ResumeAdvice(const ImportReport& report, std::uint64_t line) {
   if (report.source.converted()) return "run it again";
-  return "run it again, or resume at line " + line + " (tail -n +" + line + ") with --format " +
-         std::string(report.format) + " and the same other options";
+  // The first line of an export has the mark without which a truncation would go unnoticed.
+  const std::string rest = report.sink.marks().open() && line > 2
+                               ? "sed 2," + std::to_string(line - 1) + "d"
+                               : "tail -n +" + std::to_string(line);
+  return "run it again, or resume at line " + std::to_string(line) + " (" + rest +
+         ") with --format " + std::string(report.format) + " and the same other options";
 }
 
 }  // namespace
 
-// Truncated JSON is a syntax error, and needs no warning.
+// Truncated JSON and a truncated export are errors, and need no warning.
 std::string TruncationWarning(const ImportReport& report) {
-  if (!report.source.ended_inside_line() || !IsOneOf(report.format, {"lines", "csv", "tsv"})) {
+  if (!report.source.ended_inside_line() || report.sink.marks().open() ||
+      !IsOneOf(report.format, {"lines", "csv", "tsv"})) {
     return "";
   }
   return "the input does not end with a newline, so it may be truncated: check its last record";
@@ -83,8 +88,7 @@ void PrintReport(const ImportReport& report) {
   if (result.resent > 0) std::cerr << "; " << Grouped(result.resent) << " retried";
   std::cerr << '\n';
   if (result.resume_line) {
-    const std::string line = std::to_string(*result.resume_line);
-    PrintError("the import stopped early: " + ResumeAdvice(report, line));
+    PrintError("the import stopped early: " + ResumeAdvice(report, *result.resume_line));
   }
   if (result.refused > 0) PrintError(Grouped(result.refused) + " records were not written");
   if (result.unknown > 0) {

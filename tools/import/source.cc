@@ -6,7 +6,7 @@
 #include <algorithm>
 #include <cerrno>
 
-#include "tools/import/text.h"
+#include "tools/import/export_marks.h"
 
 namespace quorate::tools {
 namespace {
@@ -14,6 +14,15 @@ namespace {
 constexpr std::size_t kBlockBytes = 256 << 10;
 constexpr std::size_t kHeadBytes = 64 << 10;
 constexpr int kIdleMs = 300;
+
+// A table with such line ends may still have \n inside a cell.
+bool HasCrLineEnds(std::string_view text, bool complete) {
+  const std::size_t first = text.find('\r');
+  const std::size_t newline = text.find('\n');
+  if (first == std::string_view::npos) return false;
+  return newline == std::string_view::npos ||
+         (complete && text.ends_with('\r') && first + 1 < newline);
+}
 
 }  // namespace
 
@@ -25,11 +34,12 @@ Source::Head Source::LookAhead() {
   return {.text = buffered(), .complete = ended_};
 }
 
-// Reads the first bytes and detects the encoding. If a pipe pauses, the bytes so far must suffice.
+// Reads the first bytes and detects the encoding. If a pipe pauses, the bytes so far must suffice,
+// unless there are none or they may become the first line of an export.
 void Source::Open() {
   open_ = true;
   raw_.clear();
-  while (raw_.size() < kHeadBytes && (raw_.empty() || HasMoreWithin(kIdleMs))) {
+  while (raw_.size() < kHeadBytes && (StartsFirstLineOfExport(raw_) || HasMoreWithin(kIdleMs))) {
     if (!ReadSome(raw_)) break;
   }
   const auto opening = DetectEncoding(raw_);
@@ -41,8 +51,8 @@ void Source::Open() {
   }
   if (opening->encoding != Encoding::kUtf8) decoder_.emplace(opening->encoding);
   Decode(std::string_view(raw_).substr(opening->bom_bytes));
-  is_csv_export_ = block_.starts_with(kCsvExportHeader.substr(0, kCsvExportHeader.find('\n')));
-  cr_line_ends_ = block_.find('\n') == std::string::npos && block_.find('\r') != std::string::npos;
+  is_csv_export_ = IsCsvExport(block_);
+  cr_line_ends_ = HasCrLineEnds(block_, ended_);
   FinishBlock();
 }
 

@@ -10,9 +10,6 @@
 
 namespace quorate::tools {
 
-// The first line of `quorate export --format csv`. It settles the format and the encoding.
-inline constexpr std::string_view kCsvExportHeader = "key,value,key_base64,value_base64\n";
-
 inline std::string AsciiLowerCase(std::string text) {
   for (char& letter : text) {
     if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter + 32);

@@ -153,7 +153,10 @@ class SlowLinks(LinkTest):
                 self.start(secure=secure)
                 tunnel = self.tunnel()
                 self.assertEqual(self.load(data, *tunnel.flags)["resent"], 0)
-                self.assertTrue(self.expect(OK, *tunnel.flags, "export" if secure else "scan", "k/") == data)
+                out = self.expect(OK, *tunnel.flags, "export" if secure else "scan", "k/")
+                self.assertTrue(
+                    out == (b"# quorate export: begin\n%b# quorate export: end\n" % data if secure else data)
+                )
                 self.assertLess(max(tunnel.up.offered, tunnel.down.offered), 1.1 * len(data))
                 self.doCleanups()
 

@@ -19,18 +19,18 @@ class CommandFiles(ClusterTest):
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.expect(OK, "put", "balance", "2500000")
 
-    def start(self, *arguments, stdout=subprocess.DEVNULL):
+    def start(self, *arguments, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL):
         command = [BIN / "quorate", "--endpoints", self.cluster.endpoints(), *arguments]
-        return self.enterContext(subprocess.Popen(command, stdout=stdout, stderr=subprocess.DEVNULL))
+        return self.enterContext(subprocess.Popen(command, stdout=stdout, stderr=stderr))
 
-    def test_a_truncated_export_is_reported(self):
+    def test_a_truncated_export_writes_nothing(self):
         for form in IMPORTABLE:
             whole = self.expect(OK, "export", "--format", form)
             self.assertNotIn("truncated", self.error_of(OK, "import", "--dry-run", "-", stdin=whole))
-            for cut in range(2, 9):
-                self.assertIn(
-                    b"truncated", self.quorate("import", "--dry-run", "-", stdin=whole[:-cut])[2], (form, cut)
-                )
+            for size in (1, 9, len(whole) // 2, len(whole) - 8, len(whole) - 1):
+                self.error_of(USAGE, "import", "--prefix", "cut/", "-", stdin=whole[:size])
+            self.assertIn("truncated", self.error_of(USAGE, "import", "--dry-run", "-", stdin=whole[:-2]))
+        self.assertEqual(self.expect(OK, "scan", "cut/"), b"")
 
     def test_another_warning_does_not_hide_the_truncation(self):
         self.assertRegex(self.json("import", "-", stdin=b'a\t"1"\nb\t2')["warning"], "quotes.*truncated")
@@ -45,7 +45,9 @@ class CommandFiles(ClusterTest):
         os.close(reader)
         with open("/dev/full", "wb") as full, open(writer, "wb") as closed:
             for form in (*IMPORTABLE, "etcd"):
-                self.assertEqual(self.start("export", "--format", form, stdout=full).wait(), OTHER)
+                export = self.start("export", "--format", form, stdout=full, stderr=subprocess.PIPE)
+                self.assertIn(b"No space left on device", export.communicate()[1])
+                self.assertEqual(export.returncode, OTHER)
                 self.assertNotEqual(self.start("export", "--format", form, stdout=closed).wait(), OK)
 
     def test_a_backup_keeps_the_link_owner_and_mode(self):

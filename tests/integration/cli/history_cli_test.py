@@ -78,8 +78,9 @@ class WithHistory(CommandLineTest):
         token = self.text("history", "token")
         self.txn("then\n put h/past/a 3\n del h/past/b\n put h/past/c 4")
         past = ("--read", f"as-of:{token}")
-        for command in (("get", "h/past/a", "h/past/b"), ("scan", "h/past/", "--page", "1"), ("export", "h/past/")):
+        for command in (("get", "h/past/a", "h/past/b"), ("scan", "h/past/", "--page", "1")):
             self.assertEqual(self.text(*command, *past), "h/past/a\t1\nh/past/b\t2", command)
+        self.assertEqual(self.text("export", "h/past/", *past).splitlines()[1:-1], ["h/past/a\t1", "h/past/b\t2"])
         self.assertEqual(self.text("scan", "h/past/", "--count", "--read", f"as-of:{first}"), "1")
         got = self.json("get", "h/past/a", "--read", f"as-of:{first}")
         self.assertEqual(
@@ -156,7 +157,7 @@ class WithHistory(CommandLineTest):
         )
         self.assertIn(f"{lease}\t1h\t", self.text("lease", "list"))
         self.assertIn("3 keys were attached to a lease", self.error_of(OK, "export", "leased/"))
-        self.assertEqual(self.text("export", "leased/", "--omit-attached"), "")
+        self.assertNotIn("leased/", self.text("export", "leased/"))
         self.error_of(COMPARE_FAILED, "lease", "grant", "1h", "--id", lease)
         self.assertEqual(self.json("lease", "revoke", lease)["deleted"], 3)
         for command in (("lease", "show"), ("lease", "keep-alive"), ("lease", "revoke"), ("put", "k", "v", "--lease")):

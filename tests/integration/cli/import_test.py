@@ -1,5 +1,6 @@
 """Import and export through the command line: empty input, file names, and what an export cannot hold."""
 
+import csv
 import json
 import subprocess
 import unittest
@@ -16,14 +17,15 @@ class ImportAndExport(ClusterTest):
     size = 1
 
     def test_the_output_of_a_failed_command_is_reported(self):
-        self.assertIn("no records", self.error_of(OK, "import", "-"))
-        self.assertIn("is empty", self.error_of(USAGE, "import", "--format", "etcd", "-"))
-        self.assertIn("no records", self.error_of(OK, "import", "--format", "lines", "-"))
+        for form in ("auto", *IMPORTABLE, "etcd", "redis", "env"):
+            for text in (b"", b"\n"):
+                self.assertIn("is empty", self.error_of(USAGE, "import", "--format", form, "-", stdin=text))
 
     def test_an_empty_range_can_be_imported_again(self):
         for form in IMPORTABLE:
             exported = self.expect(OK, "export", "nothing/", "--format", form)
-            self.assertEqual(self.json("import", "-", stdin=exported)["written"], 0, form)
+            for given in ("auto", form):
+                self.assertEqual(self.json("import", "--format", given, "-", stdin=exported)["written"], 0, form)
 
     def test_the_file_name_selects_the_format(self):
         with TemporaryDirectory() as directory:
@@ -75,15 +77,16 @@ class ImportAndExport(ClusterTest):
         self.assertIn("quorate-convert", self.json(*words, stdin=dump)["warning"])
         self.assertIsNone(self.json(*words, stdin=b"a\t1\n")["warning"])
 
-    def test_keys_with_an_etcd_lease_can_be_omitted(self):
+    def test_keys_with_an_etcd_lease_are_omitted(self):
         dump = (
             b'{"header":{},"kvs":[{"key":"YQ==","mod_revision":2,"value":"MQ=="},'
             b'{"key":"Yg==","mod_revision":3,"value":"Mg==","lease":7587869753115428870}],"count":2}'
         )
-        summary = self.json("import", "--prefix", "leased/", "--omit-attached", "-", stdin=dump)
+        summary = self.json("import", "--prefix", "leased/", "-", stdin=dump)
         self.assertEqual(summary["not_carried_over"], ["1 record had a lease, and will not be imported"])
         self.assertEqual(self.expect(OK, "scan", "leased/"), b"leased/a\t1\n")
-        self.assertEqual(self.json("import", "--prefix", "leased/", "-", stdin=dump)["written"], 2)
+        for flag, written in (("--omit-attached", 1), ("--omit-attached=false", 2)):
+            self.assertEqual(self.json("import", "--prefix", "leased/", flag, "-", stdin=dump)["written"], written)
 
     def test_batches_keep_the_last_duplicate_and_each_ttl(self):
         records = [{"key": f"batch/{n % 301}", "value": str(n), "ttl_ms": n % 2 * 3_600_000} for n in range(1000)]
@@ -96,12 +99,44 @@ class ImportAndExport(ClusterTest):
             {one["key"]: (one["value"], one["ttl_ms"] > 0) for one in records},
         )
 
-    def test_dropped_ttls_are_counted(self):
+    def test_a_ttl_is_carried_or_its_key_is_skipped(self):
         self.expect(OK, "put", "ttl/a", "1", "--ttl", "1h")
+        for options in ((), ("--format", "jsonl")):
+            self.expect(OK, "import", "--prefix", "copy/", "-", stdin=self.expect(OK, "export", "ttl/", *options))
+            self.assertGreater(self.json("get", "copy/ttl/a")["ttl_ms"], 3_000_000)
+            self.expect(OK, "del", "copy/ttl/a")
+        for form in ("csv", "consul", "etcd"):
+            code, out, err = self.quorate("export", "ttl/", "--format", form)
+            self.assertEqual((code, b"ttl/a" in out, b"--drop-ttls" in err), (OTHER, False, True), form)
+
+    def test_dropped_ttls_are_counted(self):
+        self.expect(OK, "put", "dropped/a", "1", "--ttl", "1h")
         for form in (*IMPORTABLE, "etcd"):
-            summary = json.loads(self.error_of(OK, "--json", "export", "ttl/", "--format", form))
-            self.assertEqual((summary["written"], summary["ttls_dropped"]), (1, int(form != "jsonl")), form)
-        self.assertIn("1 key was exported without a TTL", self.error_of(OK, "export", "ttl/"))
+            code, out, err = self.quorate("--json", "export", "dropped/", "--format", form, "--drop-ttls")
+            self.assertEqual((code, b"dropped/a" in out, b"ttl_ms" in out), (OK, True, False), form)
+            self.assertEqual(json.loads(err)["ttls_dropped"], 1, form)
+
+    def test_other_parsers_see_only_the_records(self):
+        self.expect(OK, "import", "-", stdin=b"parsed/a\t1\nparsed/b\t2\n")
+        lines = self.expect(OK, "export", "parsed/", "--format", "jsonl").splitlines()
+        self.assertEqual(
+            [json.loads(line) for line in lines], [{"key": f"parsed/{k}", "value": v} for k, v in ("a1", "b2")]
+        )
+        rows = csv.reader(self.expect(OK, "export", "parsed/", "--format", "csv").decode().splitlines())
+        self.assertEqual(
+            list(rows),
+            [["key", "value", "key_base64", "value_base64"], ["parsed/a", "1", "", ""], ["parsed/b", "2", "", ""]],
+        )
+
+    def test_a_truncated_etcd_script_fails_and_sends_no_part_of_a_transaction(self):
+        self.expect(OK, "put", "script/a", "1250000")
+        script = self.expect(OK, "export", "script/", "--format", "etcd").rstrip()
+        for shell in ("sh", "bash"):
+            for size in range(1, len(script) + 1):
+                text = b"etcdctl() { sed 's/^/sent /' >&2; }\n" + script[:size]
+                done = subprocess.run([shell], input=text, capture_output=True, check=False)
+                self.assertEqual(done.returncode == 0, size == len(script), text)
+                self.assertEqual(b"sent " in done.stderr, b'sent put -- "script/a" "1250000"\n' in done.stderr, text)
 
     def export_under_lock(self, *arguments):
         export = [str(BIN / "quorate"), "--endpoints", self.cluster.endpoints(), "export", *arguments]
@@ -110,12 +145,12 @@ class ImportAndExport(ClusterTest):
         )
         return done.stdout, done.stderr
 
-    def test_a_held_lock_is_counted_and_can_be_omitted(self):
+    def test_a_held_lock_is_counted_and_omitted(self):
         for form in (*IMPORTABLE, "etcd"):
-            out, err = self.export_under_lock("--format", form, "--omit-attached")
+            out, err = self.export_under_lock("--format", form)
             self.assertNotIn(b"held/job", out, form)
             self.assertIn(b"attached to a session", err, form)
-        out, err = self.export_under_lock()
+        out, err = self.export_under_lock("--omit-attached=false")
         self.assertIn(b"held/job", out)
         self.assertIn(b"will be permanent", err)
 

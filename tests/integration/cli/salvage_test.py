@@ -86,7 +86,7 @@ class Salvage(ClusterTest):
         self.assertIn("--skip-damaged", self.error_of(OTHER, "export"))
         self.assertEqual(self.salvage(expected)["omitted_entries"], 0)
         self.assertIn(b"/recent", self.expect(INCOMPLETE, "export", "--skip-damaged", DAMAGED))
-        self.assertEqual(self.expect(OK, "export", "--skip-damaged", "k/0").count(b"\n"), 1000)
+        self.assertEqual(self.expect(OK, "export", "--skip-damaged", "k/0").count(b"\t"), 1000)
 
         stop_applying(self.cluster)
         self.assertRegex(

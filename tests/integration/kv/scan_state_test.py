@@ -58,7 +58,7 @@ class Scans(ClusterTest):
             code, out, error = self.across_restarts([command, "a/"], write)
             self.assertNotEqual(code, OK)
             self.assertIn("the rest of the range has changed", error)
-            self.assertTrue(records("a/").startswith(out))
+            self.assertTrue(records("a/").startswith(out.removeprefix(b"# quorate export: begin\n")))
 
     def test_history_preserves_the_state_of_an_export(self):
         self.cluster.enable_history("h/")

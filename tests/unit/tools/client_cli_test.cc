@@ -122,7 +122,7 @@ TEST_F(Cli, CannotConnectIs6AndNamesTheEndpoints) {
   EXPECT_EQ(output.code, 6);
   EXPECT_NE(output.err.find(dead), std::string::npos) << output.err;
   EXPECT_EQ(Run(dead, "status").code, 6);
-  EXPECT_EQ(Run(dead, "import - </dev/null").code, 0);  // nothing to write, nothing to connect for
+  EXPECT_EQ(Run(dead, "import - </dev/null").code, 2);  // rejected before it connects
   std::ofstream(Path("in")) << "Package: a\n";
   EXPECT_EQ(Run(dead, "import " + Path("in")).code, 6);
 }

@@ -39,7 +39,7 @@ TEST(Export, FormulasBecomeText) {
     EXPECT_EQ(EscapeFormulas(text), shown);
   }
   EXPECT_EQ(Exported("csv", {{"n", "-7.5"}, {"f", "=1"}, {"b", "\xf8"}}),
-            "key,value,key_base64,value_base64\nn,-7.5,,\nf,'=1,,PTE=\nb,,,'+A==\n");
+            "key,value,key_base64,\"value_base64\"\nn,-7.5,,\nf,'=1,,PTE=\nb,,,\"'+A==\"\n");
 }
 
 TEST(Export, CsvImportsByteForByte) {
@@ -62,12 +62,14 @@ TEST(Export, ApostrophesInOtherCsvFilesAreData) {
   EXPECT_EQ(Read(header + "a,'=1,,\nb,=2,,\n").records, (Pairs{{"a", "'=1"}, {"b", "=2"}}));
   EXPECT_EQ(Read("key,value\n'a,'=1\n").records, (Pairs{{"'a", "'=1"}}));
   EXPECT_EQ(Read(header + "f,=1,,PTE=\n").records, (Pairs{{"f", "=1"}}));
+  EXPECT_EQ(Read("Key,Value,Value Base64\nf,,PTE=\n").records, (Pairs{{"f", "=1"}}));
   EXPECT_TRUE(Contains(Read(header + "f,edited,,PTE=\n").first_problem, "differs"));
 }
 
 TEST(Export, ATtlAboutToEndIsNotExportedAsNoExpiry) {
   const Item item{.key = "k", .ttl = std::chrono::milliseconds(0)};
-  EXPECT_EQ(Read(Exported("jsonl", {item})).ttls.at(0), 1);
+  for (const char* format : {"lines", "jsonl"})
+    EXPECT_EQ(Read(Exported(format, {item})).ttls.at(0), 1);
 }
 
 TEST(Export, KeysThatConsulRejects) {

@@ -167,7 +167,7 @@ TEST(ImportDetection, RiotAndValkey) {
 TEST(ImportDetection, PlainJsonNamesItsProblems) {
   EXPECT_TRUE(Contains(Read(R"({"a":null})").first_problem, "the value of a is null"));
   EXPECT_TRUE(Contains(Read(R"({"key":"a","value":"1","ttl_ms":"1h"})").first_problem, "ttl_ms"));
-  EXPECT_TRUE(Contains(Read(R"({"key":"a","value":"1","ttl":5})").losses.at(0), "ttl_ms"));
+  EXPECT_TRUE(Contains(Read(R"({"key":"a","value":"1","ttl":5})").first_problem, "ttl_ms"));
 }
 
 TEST(ImportDetection, EnvSyntax) {
@@ -231,6 +231,42 @@ TEST(ImportDetection, AssignmentsAreNotTables) {
                   {"hosts: a,b\nmodes: r,w\n", "YAML"},
                   {"---\n- a\n", "YAML"},
                   {"<html>Bad gateway, sorry</html>\n", "HTML"}});
+}
+
+TEST(ImportDetection, KeysThatOnlyPropertiesAllow) {
+  for (const std::string key :
+       {"app/db/host", "/app/host", "hosts[0]", "ann@example", "gr\u00fcn"}) {
+    EXPECT_EQ(Read("# note\n" + key + "=db1\nport = 1\n").records,
+              (Pairs{{key, "db1"}, {"port", "1"}}));
+  }
+  EXPECT_EQ(Read("a/url=http\\://x\\u0041\n").records, (Pairs{{"a/url", "http://xA"}}));
+  EXPECT_EQ(Read("a=1\nb: 2\n").records, (Pairs{{"a", "1"}, {"b", "2"}}));
+  ExpectFailures({{"a/dir=C:\\temp\n", "backslashes"},
+                  {"a/b=\"x\"\n", "quotes"},
+                  {"; note\na/b=1\n", "comments"},
+                  {"a/hosts=x,y\n", "use --format properties if"}});
+}
+
+TEST(ImportDetection, NoKeyBecomesPermanent) {
+  for (const char* text : {"a\t1\tttl_ms=5000\n", "key,value,ttl_ms\na,1,5000\n",
+                           "key\tttl_ms\tvalue\na\t5000\t1\n"}) {
+    EXPECT_EQ(Read(text).records, (Pairs{{"a", "1"}})) << text;
+    EXPECT_EQ(Read(text).ttls, std::vector<std::int64_t>{5000}) << text;
+  }
+  for (const char* text : {"a\t1\tttl_ms=soon\n", "key,value,ttl\na,1,60\n",
+                           R"({"key":"a","value":"1","ttl":"1h"})"}) {
+    EXPECT_EQ(Read(text).skipped, 1u) << text;
+  }
+  for (const char* text : {R"({"key":"a","value":"1","index":4,"lease":"18446744073709551615"})",
+                           R"({"key":"YQ==","value":"MQ==","mod_revision":2,"lease":7.5e+18})",
+                           R"([{"Key":"l","Flags":0,"Value":"MQ==","Session":"3"}])",
+                           R"([{"key":"l","flags":3304740253564472344,"value":"MQ=="}])"}) {
+    const ImportResult read = Read(text);
+    EXPECT_EQ(read.records, Pairs{}) << text;
+    EXPECT_EQ(read.skipped, 0u) << text;
+    EXPECT_TRUE(Contains(read.losses.at(0), "will not be imported")) << text;
+  }
+  EXPECT_GT(Read(R"({"key":"k","type":"string","value":"v","ttl":999999999})").ttls.at(0), 0);
 }
 
 TEST(ImportDetection, ExportsCanHaveAnyFileName) {

@@ -102,6 +102,7 @@ TEST(Import, TablesOfEverySpellingAreTheSame) {
            "\"key\", \"value\"\n\"user/1\", \"M\u00fcller, Anna\"\n\"user/2\", " + cells + "\n",
            "key , value \nuser/1 , \"M\u00fcller, Anna\" \nuser/2 , " + cells + "\n",
            "user/1;M\u00fcller, Anna\nuser/2;" + cells + "\n",
+           "key;value\ruser/1;M\u00fcller, Anna\ruser/2;" + cells + "\r",
            "user/1; M\u00fcller, Anna\n  \nuser/2; " + cells + "\n",
        }) {
     const ImportResult reading = Read(text);
@@ -177,7 +178,7 @@ TEST(Import, EtcdAndItsObjectsAlone) {
       R"({"key":"YQ==","create_revision":2,"mod_revision":2,"version":1,"value":"AP8="})"
       "\n"
       R"({"key":"Yg==","create_revision":3,"mod_revision":3,"version":1,"lease":77})";
-  const Pairs right = {{"a", "\0\xff"s}, {"b", ""}};
+  const Pairs right = {{"a", "\0\xff"s}};
   std::string reply = kvs;
   reply.replace(reply.find('\n'), 1, ",");
   reply = R"({"header":{"cluster_id":1,"revision":8},"kvs":[)" + reply + R"(],"count":2})";
