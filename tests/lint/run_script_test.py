@@ -286,7 +286,7 @@ class Building(Machine):
         self.fake("ninja", failing)
         output = self.shell("./run sim --seeds '1 2'", 1)
         self.assertIn("the first build failed with GCC 99.1, RocksDB 42.0.", output)
-        self.assertIn("\n  QUORATE_TOOLCHAIN=conda ./run sim --seeds 1\\ 2\nThat needs micromamba", output)
+        self.assertIn("\n  QUORATE_TOOLCHAIN=conda ./run sim --seeds '1 2'\nThat needs micromamba", output)
         self.fake("micromamba", CONDA)
         output = self.shell("./run build", 1, QUORATE_TOOLCHAIN="conda")
         self.assertIn("the first build failed with", output)

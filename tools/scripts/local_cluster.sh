@@ -241,8 +241,9 @@ what_next() {
   local cli=$bin/quorate leader curl=http
   if [ -d "$certs" ]; then
     curl="--cacert $certs/authority.crt https"
-    printf '\nTo use TLS from this shell:\n  export QUORATE_TLS_AUTHORITY=%q \\\n    QUORATE_TLS_CERTIFICATE=%q QUORATE_TLS_KEY=%q\n' \
-      "$QUORATE_TLS_AUTHORITY" "$QUORATE_TLS_CERTIFICATE" "$QUORATE_TLS_KEY"
+    printf '\nTo use TLS from this shell:\n  export%s \\\n   %s\n' \
+      "$(shell_words "QUORATE_TLS_AUTHORITY=$QUORATE_TLS_AUTHORITY")" \
+      "$(shell_words "QUORATE_TLS_CERTIFICATE=$QUORATE_TLS_CERTIFICATE" "QUORATE_TLS_KEY=$QUORATE_TLS_KEY")"
   elif [ -n "$inherited_tls_variables" ]; then
     printf '\nThis cluster does not use TLS. To reach it from this shell:\n  unset %s\n' "$inherited_tls_variables"
   fi

@@ -1,6 +1,15 @@
 # Messages and progress lines for ./run. All of them go to stderr.
 
 die() { printf 'run: %s\n' "$*" >&2; exit 1; }
+
+# Prints each argument after a space, quoted for every POSIX shell. printf %q may use $'...', which dash misreads.
+shell_words() {
+  local word quote="'\\''"
+  for word; do
+    [[ $word =~ ^[[:alnum:]_./:=,@%+-]+$ ]] || word="'${word//\'/"$quote"}'"
+    printf ' %s' "$word"
+  done
+}
 say() { printf '%s\n' "$*" >&2; }
 
 # show_progress LABEL PATTERN [DESCRIBE]: reads a command's output. Prints the latest line that matches PATTERN every 10 s, even
