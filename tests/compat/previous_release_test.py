@@ -12,7 +12,7 @@ from typing import Any
 
 import previous_release
 from client_api_test import check_every_call
-from cluster import BIN, Cluster, Node, wait_until
+from cluster import BIN, Cluster, Node, tls_environment, wait_until
 from kept import check_identical, output_of, unpack, wait_version
 from previous_release import FEATURE_VERSION
 
@@ -135,6 +135,33 @@ class PreviousRelease(unittest.TestCase):
         self.restart(last, self.new, HOLD, str(FEATURE_VERSION))
         cluster.wait_ready()
         check_identical(self, cluster)
+
+    def test_a_backup_across_releases_needs_a_quorum(self) -> None:
+        """The user has only the backup permission."""
+        for server, client in ((self.old, BIN / "quorate"), (self.new, previous_release.program("quorate"))):
+            cluster = Cluster(3)
+            for node in cluster:
+                node.binary = server
+            certs = cluster.secure("--clients", "client,backup")
+            self.enterContext(cluster).wait_ready()
+            cluster.restrict()
+            cluster.administer("role", "set", "backups", "--backup")
+            cluster.administer("user", "set", "backup", "--roles", "backups")
+            leader = cluster.leader()
+            follower = next(node for node in cluster if node is not leader)
+            command = [client, "--endpoints", follower.endpoint, "--node", str(follower.id), "backup", "-"]
+            environment = os.environ | tls_environment(certs, "backup")
+            run = partial(subprocess.run, capture_output=True, timeout=60, env=environment, check=False)
+
+            done = run(command)
+            self.assertEqual(done.returncode, 0, done.stderr)
+            for node in cluster:
+                if node is not follower:
+                    node.pause()
+            done = run([*command, "--deadline", "1s"])
+            self.assertNotEqual(done.returncode, 0)
+            self.assertIn(b"--behind-is-fine", done.stderr)
+            self.assertEqual(run([*command, "--behind-is-fine"]).returncode, 0)
 
     def test_both_releases_restore_converted_etcd_data_to_the_same_state(self) -> None:
         directory = unpack(self, "etcd-3.6-3.7")

@@ -241,6 +241,9 @@ class Backup {
   }
 
   tl::expected<std::uint64_t, Failure> WriteFrom(std::uint64_t node) {
+    if (!arguments_.behind_is_fine) {
+      if (const auto caught_up = source_->CatchUp(); !caught_up) return Refused(caught_up.error());
+    }
     auto taken = source_->Await(client_.AsyncTakeStorageSnapshot(
         OptionsFor(settings_, node, kSnapshotTimeout, arguments_.behind_is_fine),
         boost::asio::use_future));
@@ -485,9 +488,10 @@ Command AddBackup(Syntax app) {
       .NotInConfig();
   backup
       .Flag("--behind-is-fine", arguments->behind_is_fine,
-            "Allow a backup from a lagging node, which may lack recent writes")
+            "Back up a node's state without a quorum, although it may lack acknowledged writes")
       .NotInConfig();
   backup.Footer(
+      "The backup contains every write that was acknowledged before the command began.\n"
       "Without --node, the backup comes from the healthiest node, preferably a follower. If that "
       "node\n"
       "lags, fails or makes no progress, the others are tried, and all again until --deadline.\n"

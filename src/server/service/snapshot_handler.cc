@@ -23,9 +23,7 @@ namespace {
 
 static_assert(wire::kMaxSnapshotReadBytes == kSnapshotChunkBytes);
 
-// A node whose state is older than this must ask the leader and catch up. The bound is longer than
-// an election, so that an election does not block a snapshot.
-constexpr raft::Duration kMaxSnapshotAge{2'000'000};
+// A node that needs longer to confirm and apply all earlier writes is a poor source for a backup.
 constexpr raft::Duration kMaxSnapshotCatchUp{5'000'000};
 
 // Each snapshot flushes and reads the whole database, on the thread that also serves peers. Limited
@@ -54,7 +52,7 @@ void SnapshotHandler::Handle(const wire::Frame& frame, Request request) {
   if (!ParseHeader(request, frame, header) || !deps_.requests.Admit(request, header)) return;
   if (header.behind_is_fine()) return Take(deps_.requests.Track(std::move(request)));
   Read read;
-  read.need.max_age = kMaxSnapshotAge;
+  read.need.max_age = raft::Duration(0);  // a strong read
   const bool decided = deps_.reads.Decide(read, request);
   PendingRequest& pending = deps_.reads.Track(std::move(request), read);
   if (decided) return OnRead(pending);
@@ -68,16 +66,18 @@ void SnapshotHandler::OnRead(const PendingRequest& pending) {
   deps_.responder.Reject(
       pending.request,
       MakeError(wire::NOT_CAUGHT_UP,
-                DescribeLag() + ". Use another node, or accept the stale state with `quorate "
-                                "backup --behind-is-fine`",
+                DescribeLag() +
+                    ". Use another node, or accept its state without a quorum with `quorate "
+                    "backup --behind-is-fine`",
                 NotCaughtUp{deps_.replica.state().applied().index, deps_.replica.core().commit()}));
   deps_.requests.Release(pending.ticket);
 }
 
 std::string SnapshotHandler::DescribeLag() const {
   const raft::Index applied = deps_.replica.state().applied().index;
-  std::string text = fmt::format("node {} has not caught up: its state is at index {}",
-                                 deps_.replica.core().id(), applied);
+  std::string text = fmt::format(
+      "node {} cannot confirm that it has all acknowledged writes: its state is at index {}",
+      deps_.replica.core().id(), applied);
   const raft::Index commit = deps_.replica.core().commit();
   if (commit > applied)
     text += fmt::format(", {} entries behind the commit index", commit - applied);

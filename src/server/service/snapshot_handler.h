@@ -38,7 +38,7 @@ class SnapshotHandler {
   };
   explicit SnapshotHandler(const Deps& deps) : deps_(deps) {}
 
-  // Takes a snapshot. A lagging node must catch up first, unless the request accepts an old state.
+  // Takes a snapshot. It follows a strong read, unless the request accepts an old state.
   void Handle(const wire::Frame& frame, Request request);
   // Continues once the read path has decided whether this node has caught up.
   void OnRead(const PendingRequest& pending);
