@@ -5,11 +5,11 @@
 namespace quorate::internal {
 namespace {
 
-// A restored cluster starts in a later block of indexes (raft::kHistoryIndexes). Two restores
-// within a minute, or about an hour with --short-revisions, may share one.
+// A restored cluster starts above all earlier indexes, and beyond the first block
+// (raft::kHistoryIndexes). Two clusters that were never restored have no order.
 bool IsEarlierIncarnation(const Token& a, const Token& b) {
   constexpr std::uint64_t kBlock = std::uint64_t{1} << 27;
-  return !SameHistory(a, b) && a.index / kBlock < b.index / kBlock;
+  return !SameHistory(a, b) && b.index >= kBlock && a.index < b.index;
 }
 
 }  // namespace

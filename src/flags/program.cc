@@ -275,11 +275,11 @@ std::map<std::string, std::string> Program::Values() const {
   std::map<std::string, std::string> values;
   for (const ConfigOption& entry : options_) {
     const CLI::Option& option = *entry.option;
-    std::string text =
+    const std::string text =
         option.empty() ? option.get_default_str() : CLI::detail::join(option.results(), ",");
-    if (text.empty() && IsFlag(option)) text = "false";
     // For some options, an empty value differs from none. See Argument::HiddenWhileEmpty().
-    if (!text.empty() || option.get_run_callback_for_default()) values[entry.name] = text;
+    if (text.empty() && !option.get_run_callback_for_default()) continue;
+    values[entry.name] = text.empty() && IsFlag(option) ? "false" : text;
   }
   return values;
 }

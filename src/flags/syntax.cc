@@ -219,7 +219,8 @@ template Argument Syntax::Option(const std::string&, double&, const std::string&
 
 Argument Syntax::Flag(const std::string& name, bool& variable,
                       const std::string& description) const {
-  return Argument(app_->add_flag(WithAlias(name), variable, description));
+  return Argument(
+      app_->add_flag(WithAlias(name), variable, description)->run_callback_for_default());
 }
 
 void Syntax::Footer(const std::string& text) const {

@@ -45,6 +45,7 @@
 #include "src/server/peer/peer_transport.h"
 #include "src/server/peer_dispatcher.h"
 #include "src/server/service/service.h"
+#include "src/server/startup/first_index.h"
 #include "src/server/startup/listeners.h"
 #include "src/server/startup/recovery.h"
 #include "src/server/status/log_batch_history.h"
@@ -151,6 +152,7 @@ class Server final : private Host {
 
   // Created after recovery.
   std::unique_ptr<RestartLog> restart_log_;
+  std::unique_ptr<FirstIndexChooser> first_index_;
   std::unique_ptr<Replica> replica_;
   std::unique_ptr<ReplicaVerifier> verifier_;
   std::unique_ptr<Tracer> tracer_;  // null if tracing is off

@@ -136,8 +136,11 @@ class ThreeNodes(Programs):
         self.quorated("--help")
         self.quorated("--version", says="quorated ")
         known = self.quorated(f"--config {self.config} --print-config")
-        for name in (*settings(self.cluster[2]), "bootstrap", "restore", "short-revisions"):
+        for name in (*settings(self.cluster[2]), "bootstrap"):
             self.assertRegex(known, rf"(?m)^{name}=")
+        self.assertNotRegex(known, r"(?m)^(restore|short-revisions)=")
+        for setting in ("short-revisions=true", "short-revisions=false"):
+            self.quorated(f"--config {self.config} --{setting} --print-config", says=setting)
         self.quorated("--print-config", env={"QUORATED_CONFIG": str(self.config)}, says=str(self.cluster[2].data_dir))
         self.quorated("--dev --print-config", says="dev=true")
         self.quorated("--print-config", env={"QUORATE_DEV": "1"}, says="dev=true")

@@ -269,7 +269,7 @@ class Restore(ShortRetentionTest):
         saved = self.put("other")
         self.cluster.administer("backup", backup)
         lost = self.put("lost")
-        for flags in ((), ("--short-revisions",)):
+        for flags in ((), ("--short-revisions=false",)):
             self.restore(backup, *flags)
             position = self.put("other")
             self.pass_the_retention()

@@ -15,6 +15,7 @@ namespace quorate::server {
 struct Flags {
   ServerOptions options;
   std::string join;
+  bool short_revisions = false;
   std::string advertise_etcd_addr;
   std::string tls;
   std::string tls_clients;

@@ -61,10 +61,11 @@ struct ServerOptions {
   std::string data_dir;
   bool dev = false;  // main() replaces the empty data_dir with a temporary directory
   bool bootstrap = false;
-  std::vector<HostPort> join;    // peer addresses of the cluster that a new node joins
-  std::string restore;           // backup to restore on first boot, or empty
-  std::string recover_alone;     // directory name that confirms forcing a new cluster, or empty
-  bool short_revisions = false;  // a restored or recovered cluster keeps indexes of 14 digits
+  std::vector<HostPort> join;  // peer addresses of the cluster that a new node joins
+  std::string restore;         // backup to restore on first boot, or empty
+  std::string recover_alone;   // directory name that confirms forcing a new cluster, or empty
+  // Whether a restored or recovered cluster keeps indexes of 14 digits. Empty without the flag.
+  std::optional<bool> short_revisions;
 
   HostPort peer_address;               // listen address
   HostPort client_address;             // listen address

@@ -1,71 +1,68 @@
 #include "src/server/startup/first_index.h"
 
+#include <algorithm>
 #include <chrono>
+#include <string>
 
+#include "src/server/peer/etcd_urls.h"
+#include "storage/files/checksummed_text.h"
 #include "storage/files/first_index.h"
 
 namespace quorate::server {
 namespace {
 
-void LogShortRevisions(raft::Index first_index, Logger& log) {
-  log.Info(
-      "revisions keep 14 digits, if every node has --short-revisions. Revisions and fencing tokens "
-      "can go back after an earlier restore without it, or above 65,536 writes a second on average",
-      {{"first_index", first_index}});
-  const raft::Index by_clock = storage::ShortIndexAt(std::chrono::system_clock::now());
-  if (first_index <= by_clock) return;
-  log.Warn(
-      "the new indexes are ahead of the clock, because the data comes from a recent restore or "
-      "conversion, or the clock is wrong. A restore of an older backup can repeat them until the "
-      "clock has caught up",
-      {{"ahead_seconds", (first_index - by_clock) / storage::kShortIndexesPerSecond}});
+bool KnowsEtcdMembers(const std::string& data_dir, storage::FileSystem& files) {
+  const std::string path = data_dir + "/" + EtcdUrls::kFileName;
+  return !EtcdUrls(storage::ReadChecksummedText(files, path).value_or("")).empty();
 }
 
-// `first_index` has at least 15 digits.
-void LogLongRevisions(raft::Index first_index, const ServerOptions& options, raft::Index last_index,
-                      Logger& log) {
-  if (options.short_revisions) {
-    log.Warn("--short-revisions has no effect, because the data already has longer revisions",
-             {{"first_index", first_index}});
-  } else if (options.etcd.enabled() && last_index < storage::kFirstLongIndex) {
+void LogFirstIndex(raft::Index first_index, bool short_rule,
+                   std::chrono::system_clock::time_point now, Logger& log) {
+  const bool is_short = first_index < storage::kFirstLongIndex;
+  log.Info(is_short ? "the new incarnation has short revisions, of 14 digits"
+                    : "the new incarnation has long revisions, of 15 digits or more",
+           {{"first_index", first_index}});
+  if (short_rule && !is_short) {
     log.Warn(
-        "revisions will have 15 digits. Clients that round them, such as APISIX, cannot watch "
-        "then. If you have such clients, repeat the restore or recovery with --short-revisions "
-        "before any client connects",
-        {{"first_index", first_index}});
+        "revisions cannot be short, because the data already has long ones. Clients that round "
+        "them, such as APISIX, cannot watch");
+  }
+  if (first_index > (is_short ? storage::ShortIndexAt(now) : storage::LongIndexAt(now))) {
+    log.Warn(
+        "the data's indexes are ahead of this machine's clock, so a restore of an older backup can "
+        "repeat them. If the clock is wrong, correct it and restore again");
   }
 }
 
 }  // namespace
 
-raft::Index ChooseFirstIndex(const ServerOptions& options, const storage::StateMachine& state) {
-  const auto now = std::chrono::system_clock::now();
-  const storage::HistoryStatus history = state.history();
-  if (history.awaits_first_entry()) {
-    return storage::FirstIndexAfterConversion(history.imported_through, now);
-  }
-  return options.short_revisions ? storage::ShortFirstIndexAfterRestore(state.applied().index, now)
-                                 : storage::FirstIndexAfterRestore(now);
+std::optional<bool> PrefersShortRevisions(const ServerOptions& options,
+                                          storage::FileSystem& files) {
+  if (options.short_revisions) return options.short_revisions;
+  const bool recovers_etcd_cluster =
+      !options.recover_alone.empty() && KnowsEtcdMembers(options.data_dir, files);
+  if (options.etcd.enabled() || recovers_etcd_cluster) return true;
+  return std::nullopt;
 }
 
-void LogFirstIndex(raft::Index first_index, const ServerOptions& options,
-                   const storage::StateMachine& state, Logger& log) {
-  const raft::Index last_index = state.applied().index;
-  if (last_index > first_index + raft::kHistoryIndexes) {
-    log.Warn(
-        "this machine's clock is behind that of the backup, so the restored cluster may repeat "
-        "indexes. Correct the clock, and restore again");
-  }
-  if (options.restore.empty() && options.recover_alone.empty()) return;
-  if (first_index >= storage::kFirstLongIndex) {
-    LogLongRevisions(first_index, options, last_index, log);
-  } else if (options.short_revisions) {
-    LogShortRevisions(first_index, log);
-  } else if (options.etcd.enabled()) {
-    log.Info(
-        "revisions have 14 digits after this conversion. Later restores keep them that short only "
-        "with --short-revisions, which clients such as APISIX need");
-  }
+// The long rule prevails, because it never starts below an earlier incarnation.
+bool FirstIndexChooser::UsesShortRule() const {
+  const auto is_preferred = [this](bool short_revisions) {
+    return std::ranges::any_of(
+        preferences_, [&](const auto& member) { return member.second == short_revisions; });
+  };
+  return !is_preferred(false) && (is_preferred(true) || history_.awaits_first_entry());
+}
+
+raft::Index FirstIndexChooser::Choose() const {
+  const auto now = std::chrono::system_clock::now();
+  const bool short_rule = UsesShortRule();
+  const raft::Index first_index =
+      history_.awaits_first_entry()
+          ? storage::FirstIndexAfterConversion(history_.imported_through, now, short_rule)
+          : storage::FirstIndexAfterRestore(last_index_, now, short_rule);
+  LogFirstIndex(first_index, short_rule, now, log_);
+  return first_index;
 }
 
 }  // namespace quorate::server

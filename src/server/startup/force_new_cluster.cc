@@ -64,10 +64,6 @@ tl::unexpected<storage::Error> ConfirmationRequiredError(const Survivor& survivo
                                                          const std::string& uuid,
                                                          const ServerOptions& options) {
   const raft::Position end = survivor.end();
-  const char* const advice =
-      options.etcd.enabled() && !options.short_revisions
-          ? "Clients that round revisions of 15 digits, such as APISIX, need --short-revisions. "
-          : "";
   return Fail(
       ErrorCode::kInvalid,
       fmt::format(
@@ -76,8 +72,8 @@ tl::unexpected<storage::Error> ConfirmationRequiredError(const Survivor& survivo
           "log up to index {} of term {}. Writes that only other members have would be lost "
           "permanently. Continue only if a majority will never return and no other surviving node "
           "has a newer log (compare the last term, then the last index, in `quorate-inspect log "
-          "DIR`). {}To continue, start only this node with --recover-alone {}",
-          options.recover_alone, options.id, end.index, end.term, advice,
+          "DIR`). To continue, start only this node with --recover-alone {}",
+          options.recover_alone, options.id, end.index, end.term,
           uuid.substr(0, kConfirmationDigits)));
 }
 

@@ -2,6 +2,7 @@
 //
 //   listeners.h           binds the ports
 //   recovery.h            this file: opens, bootstraps or restores the data directory
+//   disk_checks.h         rejects a disk on which a later flush or snapshot would fail
 //   join.h                --join: waits until the cluster admits this node
 //   join_responder.h      tells other clusters that this node waits for a different one
 //   force_new_cluster.h   --recover-alone: disaster recovery from one surviving node
@@ -37,8 +38,8 @@ struct Recovered {
   storage::OpenStateMachine open;
   storage::OpenStateMachine open_for_rebuild;
   std::optional<storage::ApplyStop> last_stop;
-  raft::Origin origin;      // used if the cluster has not been bootstrapped yet
-  bool state_lost = false;  // the database must be rebuilt from a snapshot
+  std::optional<bool> short_revisions;  // the result of PrefersShortRevisions()
+  bool state_lost = false;              // the database must be rebuilt from a snapshot
   bool database_set_aside = false;
   RollbackState evidence;
   PendingAccess pending_access;

@@ -2,7 +2,9 @@
 
 import re
 import subprocess
+import tempfile
 import unittest
+from pathlib import Path
 
 from cluster import BIN
 
@@ -56,7 +58,7 @@ MEANINGS = {
         "tls-key log-file otlp-endpoint",
         "quorate-workload": "control endpoints history http-ports tls-authority tls-ca tls-certificate tls-key tls-name user",
     },
-    "the option is not set, with a warning": {"quorated": "restore"},
+    "an error after parsing": {"quorated": "restore"},
     "the range is not restricted, and nothing is removed": {
         "quorate export": "prefix",
         "quorate history on": "prefix",
@@ -81,7 +83,7 @@ MEANINGS = {
 }
 
 
-def run(command, *arguments):
+def run(command, *arguments, env=None):
     program, *words = command.split()
     return subprocess.run(
         [BIN / program, *words, *arguments],
@@ -89,7 +91,7 @@ def run(command, *arguments):
         capture_output=True,
         text=True,
         timeout=60,
-        env={},
+        env=env or {},
         check=False,
     )
 
@@ -137,15 +139,25 @@ class EmptyValues(unittest.TestCase):
         ]
         self.assertCountEqual(accepted, listed)
 
-    def test_an_empty_restore_causes_a_warning(self):
-        node = (
-            "quorated --print-config --id 1 --cluster 1=127.0.0.1:1 --client-addr 127.0.0.1:2 --data-dir d --bootstrap"
-        )
-        self.assertEqual(run(node).stderr, "")
-        for words in (("--restore", ""), ("--restore=",)):
-            done = run(node, *words)
-            self.assertEqual(done.returncode, 0, done.stderr)
-            self.assertIn("--restore is empty", done.stderr)
+    def test_an_empty_restore_is_a_usage_error(self):
+        node = "quorated --print-config --id 1 --cluster 1=127.0.0.1:1 --client-addr 127.0.0.1:2 --data-dir d"
+        config = Path(self.enterContext(tempfile.TemporaryDirectory()), "quorated.conf")
+        config.write_text(run(node, "--bootstrap").stdout)
+        self.assertEqual(run(node, "--config", config).returncode, 0)
+
+        config.write_text('restore = ""\n')
+        for source, done in (
+            ("--restore", run(node, "--bootstrap", "--restore", "")),
+            ("--restore", run(node, "--restore=")),
+            ("--restore", run("quorated --print-config --dev --restore=")),
+            ("QUORATE_RESTORE", run(node, "--bootstrap", env={"QUORATE_RESTORE": ""})),
+            ("quorated.conf:1: restore", run(node, "--bootstrap", "--config", config)),
+        ):
+            self.assertEqual(done.returncode, 2, source)
+            self.assertIn(f"{source}: the value is empty", done.stderr)
+        # No cluster starts without --bootstrap, and a source of higher precedence replaces the value.
+        self.assertEqual(run(node, "--config", config).returncode, 0)
+        self.assertEqual(run(node, "--bootstrap", "--config", config, env={"QUORATE_RESTORE": "b"}).returncode, 0)
 
 
 if __name__ == "__main__":

@@ -1,76 +1,93 @@
-"""The number of digits that revisions have after a restore or a forced recovery."""
+"""The first index after a restore or a forced recovery: its number of digits, and that it rises."""
 
+import json
 import subprocess
-import time
 import unittest
 
-from etcd_client import GrpcClient
-from support import Cluster
+from cluster import wait_until
+from support import OK, Cluster
 
-SHORT = "--short-revisions"
-BLOCK = 1 << 27
+SHORT, LONG = "--short-revisions", "--short-revisions=false"
+ETCD = "etcd"  # stands for --etcd-addr among a node's flags
 
 
 class Revisions(unittest.TestCase):
-    def start(self, *flags, size=1):
-        cluster = Cluster(size, flags=flags)
+    def start(self, *members, backup=None):
+        """Each argument holds the flags of one member."""
+        cluster = Cluster(len(members))
         self.addCleanup(cluster.stop)
         cluster.serve_etcd()
-        cluster.__enter__()
+        for node, flags in zip(cluster, members):
+            node.flags += [flag for flag in flags if flag != ETCD]
+            node.etcd_port = node.etcd_port if ETCD in flags else None
+            node.start(bootstrap=True, backup=backup)
         cluster.wait_ready()
-        if "--restore" not in flags:
-            cluster.enable_history("")
         return cluster
 
-    def restore(self, cluster, *flags, size=1):
-        backup = cluster.directory / "backup"
-        if not backup.exists():
-            cluster.administer("backup", backup)
-        return self.start("--restore", str(backup), *flags, size=size)
+    def back_up(self, cluster):
+        cluster.administer("backup", cluster.directory / "backup")
+        return cluster.directory / "backup"
 
     def write(self, cluster):
-        client = GrpcClient(cluster[1].etcd_address)
-        self.addCleanup(client.close)
-        return client.call("Put", key="k").header.revision
+        code, out, err = cluster.quorate("--json", "put", "k", "v")
+        self.assertEqual(code, OK, err)
+        return json.loads(out)["index"]
 
-    def test_the_default_is_long_and_stays_long(self):
-        restored = self.restore(self.start())
-        first = self.write(restored)
-        self.assertEqual(len(str(first)), 15)
-        self.assertIn(f"with {SHORT} before any client connects", restored[1].log_text())
-        again = self.restore(restored, SHORT)
-        self.assertGreater(self.write(again) // BLOCK, first // BLOCK)
-        self.assertIn(f"{SHORT} has no effect", again[1].log_text())
-
-    def test_short_revisions_rise_with_each_restore(self):
-        original = self.start(SHORT)
-        self.assertLess(self.write(original), 1000)
-        restored = self.restore(original, SHORT, size=3)
-        revisions = [self.write(restored)]
-        self.assertIn("fencing tokens can go back", restored[1].log_text())
-        for _ in range(2):  # Both use the same backup.
-            again = self.restore(restored, SHORT)
-            revisions.append(self.write(again))
-            self.assertGreater(revisions[-1] // BLOCK, revisions[0] // BLOCK)
-            self.assertGreater(revisions[-1], revisions[-2] + 100)
-            self.assertIn("ahead of the clock", again[1].log_text())
-            time.sleep(1)  # The first index follows the clock in whole seconds.
-        self.assertEqual({len(str(revision)) for revision in revisions}, {14})
-
-    def test_a_forced_recovery_names_the_flag_and_obeys_it(self):
-        cluster = self.start()
-        before = self.write(cluster)
-        node = cluster[1]
-        node.kill()
-        dry_run = subprocess.run(node.command("--recover-alone", "?"), capture_output=True, text=True, timeout=30)
-        self.assertIn(SHORT, dry_run.stderr)
-        node.flags += ["--recover-alone", dry_run.stderr.split()[-1], SHORT]
-        node.start(excused=True)
+    def recover_alone(self, cluster, *flags):
+        for node in cluster:
+            node.kill()
+        survivor = cluster[1]
+        survivor.flags = []
+        dry_run = subprocess.run(survivor.command("--recover-alone", "?"), capture_output=True, text=True, timeout=30)
+        survivor.flags = ["--recover-alone", dry_run.stderr.split()[-1], *flags]
+        cluster.nodes = {1: survivor}
+        survivor.start(excused=True)
         cluster.wait_ready()
-        after = self.write(cluster)
-        self.assertEqual(len(str(after)), 14)
-        self.assertGreater(after // BLOCK, before // BLOCK)
-        self.assertIn("fencing tokens can go back", node.log_text())
+
+    def test_a_member_that_does_not_lead_decides_the_rule(self):
+        backup = self.back_up(self.start([]))
+        for others, last, digits in (
+            ([], [ETCD], 14),
+            ([], [SHORT], 14),
+            ([ETCD], [], 14),
+            ([ETCD], [ETCD, LONG], 15),
+            ([SHORT], [LONG], 15),
+        ):
+            last_has_led = True
+            while last_has_led:
+                restored = self.start(others, others, last, backup=backup)
+                self.assertEqual(len(str(self.write(restored))), digits, (others, last))
+                last_has_led = "the new incarnation has" in restored[3].log_text()
+                restored.stop()
+
+    def test_long_revisions_stay_long(self):
+        restored = self.start([], backup=self.back_up(self.start([])))
+        first = self.write(restored)
+        again = self.start([ETCD], backup=self.back_up(restored))
+        self.assertGreater(self.write(again), first)
+        self.assertIn("revisions cannot be short", again[1].log_text())
+
+    def test_each_restore_and_recovery_starts_higher_whichever_backup_it_uses(self):
+        oldest = self.back_up(self.start([]))
+        for flags, digits in (([ETCD], 14), ([], 15)):
+            first = self.start(flags, backup=oldest)
+            indexes = [self.write(first)]
+            newer = self.back_up(first)
+            for backup in (newer, newer, oldest):
+                indexes.append(self.write(self.start(flags, backup=backup)))
+            for _ in range(2):
+                self.recover_alone(first)
+                indexes.append(self.write(first))
+            indexes.append(self.write(self.start(flags, backup=oldest)))
+            self.assertEqual(indexes, sorted(set(indexes)))
+            self.assertEqual({len(str(index)) for index in indexes}, {digits})
+
+    def test_a_forced_recovery_remembers_that_a_lost_member_served_etcd(self):
+        for flags, digits in (((), 14), ((LONG,), 15)):
+            cluster = self.start([], [ETCD])
+            wait_until((cluster[1].data_dir / "ETCD_URLS").exists, 20, cluster.logs)
+            self.recover_alone(cluster, *flags)
+            self.assertEqual(len(str(self.write(cluster))), digits)
 
 
 if __name__ == "__main__":

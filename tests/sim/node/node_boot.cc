@@ -159,14 +159,15 @@ void Node::FinishBoot(storage::RecoveredNode recovered) {
   options.snapshots.leave_free_bytes = env_.plan.segment_bytes;
   replica_ = std::make_unique<server::Replica>(
       options, raft::Self{id_, uuid_, boot_id},
-      server::ReplicaStorage{
-          files_,
-          *directory_,
-          std::move(recovered.log),
-          std::move(recovered.state),
-          [this](const std::string& path) { return OpenState(path); },
-          {.cluster_id = 0, .first_index = env_.invariants.history() * raft::kHistoryIndexes},
-          recovered.state_lost},
+      server::ReplicaStorage{files_,
+                             *directory_,
+                             std::move(recovered.log),
+                             std::move(recovered.state),
+                             [this](const std::string& path) { return OpenState(path); },
+                             {.cluster_id = 0,
+                              .first_index = [first = env_.invariants.history() *
+                                                      raft::kHistoryIndexes] { return first; }},
+                             recovered.state_lost},
       static_cast<server::Host&>(*this), random_.Next());
   replica_->Observe({{}, {}, [this](server::ReplicaObserver::News, const std::string& text) {
                        Note("news", text);

@@ -125,6 +125,18 @@ TEST_F(Restore, AClientThatBeganAfterItNeverUsesTheEarlierCluster) {
   EXPECT_EQ(restores, 0);
 }
 
+TEST_F(Restore, TwoRestoresInQuickSuccessionAreToldApart) {
+  constexpr std::uint64_t kEarlier = std::uint64_t{1} << 40;
+  first_index = kEarlier + 1'000;
+  Client client(options);
+  ASSERT_TRUE(client.Get("k"));
+  first_index = kEarlier;
+  incarnation = 2;
+  EXPECT_FALSE(client.Get("k", {.timeout = milliseconds(300)}));
+  EXPECT_EQ(client.Seen().incarnation, 1U);
+  EXPECT_EQ(restores, 0);
+}
+
 // The node opens sessions, and rejects everything else with `rejection`.
 class LostSession : public ::testing::Test {
  protected:
