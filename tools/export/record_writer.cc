@@ -46,8 +46,10 @@ class LineWriter : public RecordWriter {
   Validation<> Add(const Item& item) override {
     line_.clear();
     AppendEscapedRecord(line_, item.key, item.value);
-    // The import would take these for a blank line, and for a line that the next export cuts short.
+    // The import would take these for a blank line, for an end mark if the input stops before the
+    // tab, and for a line that the next export cuts short.
     if (line_.find_first_not_of(" \t\n") == std::string::npos) EscapeByteAt(0);
+    if (line_.starts_with(kLinesEnd.substr(0, kLinesEnd.size() - 1))) EscapeByteAt(0);
     if (line_.ends_with(kLinesBegin)) EscapeByteAt(line_.size() - kLinesBegin.size());
     if (item.ttl) {
       line_.insert(line_.size() - 1,

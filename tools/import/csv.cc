@@ -254,8 +254,10 @@ void ReadRows(Source& source, RecordSink& sink, const Layout& layout) {
         row.size() < layout.columns) {
       sink.marks().Begin();
     }
+    if (sink.marks().open() && reader.last_quoted() && row.size() >= layout.columns) {
+      sink.marks().End();
+    }
     if (sink.marks().open() && source.ended_inside_line()) break;
-    if (sink.marks().open() && reader.last_quoted()) sink.marks().End();
     if (number <= layout.preamble_rows || IsEmptyRow(row)) continue;
     if (!layout.header && number <= kMaxPreambleRows && HasBothColumnNames(row)) {
       return sink.Fail(line,

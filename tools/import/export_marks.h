@@ -42,13 +42,15 @@ inline bool StartsFirstLineOfExport(std::string_view text) {
 // Counts the marks regardless of their order, because exports may be concatenated and sorted.
 class ExportMarks {
  public:
-  void Begin() { ++open_; }
-  void End() { --open_; }
+  void Begin() { ++begun_; }
+  void End() { ++ended_; }
+  bool found() const { return begun_ > 0; }
   // Whether an export has begun and has not ended.
-  bool open() const { return open_ > 0; }
+  bool open() const { return begun_ > ended_; }
 
  private:
-  std::int64_t open_ = 0;
+  std::uint64_t begun_ = 0;
+  std::uint64_t ended_ = 0;
 };
 
 }  // namespace quorate::tools

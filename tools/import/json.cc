@@ -212,14 +212,12 @@ void ReadJson(Source& source, RecordSink& sink, const FormatOptions& options,
                                             MemberNames(layout.first) +
                                             ". Use --format json to import these fields as keys");
   }
-  bool marked = false;  // the latest object has the mark of an export's end
   DumpCheck check(sink, options.guessed, options.guessed && layout.in_array && dialect == nullptr);
   JsonStreamReader reader(
       layout.shape,
       {.on_object =
            [&](const JsonObject& object) {
              CountMarks(object.ending, sink.marks());
-             marked = object.ending.ends_with(kJsonEnd);
              const JsonDialect* chosen =
                  dialect != nullptr ? dialect : DialectOrPlain(object, options.guessed);
              return AddObject(object, chosen, layout.by_lines, check, sink);
@@ -239,7 +237,6 @@ void ReadJson(Source& source, RecordSink& sink, const FormatOptions& options,
     sink.SkipInvalid(source.line(), reason);
     SkipLine(source);
   }
-  if (marked && source.ended_inside_line()) sink.marks().Begin();  // the mark includes its newline
   if (!sink.FailIfExportIsOpen("pass it through jq -c .")) check.Finish();
 }
 

@@ -180,7 +180,7 @@ void ReadLines(Source& source, RecordSink& sink, const FormatOptions& options) {
   for (std::uint64_t number = source.line(); source.ReadLine(line); number = source.line()) {
     // A line is cut short by the end of the input, or by the next export.
     if (sink.marks().open() &&
-        (source.ended_inside_line() ||
+        ((source.ended_inside_line() && !IsMarkLine(line, kLinesEnd)) ||
          (line.ends_with(MarkLine(kLinesBegin)) && !IsMarkLine(line, kLinesBegin))))
       break;
     if (IsMarkLine(line, kLinesBegin)) {

@@ -25,7 +25,7 @@ std::string ResumeAdvice(const ImportReport& report, std::uint64_t line) {
 
 // Truncated JSON and a truncated export are errors, and need no warning.
 std::string TruncationWarning(const ImportReport& report) {
-  if (!report.source.ended_inside_line() || report.sink.marks().open() ||
+  if (!report.source.ended_inside_line() || report.sink.marks().found() ||
       !IsOneOf(report.format, {"lines", "csv", "tsv"})) {
     return "";
   }

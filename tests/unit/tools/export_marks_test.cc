@@ -12,6 +12,11 @@
 namespace quorate::tools::export_marks_test {
 namespace {
 
+std::string WithoutFinalNewline(std::string text) {
+  if (text.ends_with('\n')) text.pop_back();
+  return text;
+}
+
 class ExportMarksTest : public ::testing::TestWithParam<std::string> {
  protected:
   static std::string Exported(const Pairs& records) {
@@ -46,20 +51,25 @@ class ExportMarksTest : public ::testing::TestWithParam<std::string> {
   const Pairs records_ = {{"a", "1250000"}, {"b", "two\n\"lines\""}, {"c", "\xff\xfe"}};
 };
 
-TEST_P(ExportMarksTest, ACutAtAnyByteFails) {
-  for (const Pairs& records : {Pairs{}, Pairs{records_[0]}, records_}) {
+TEST_P(ExportMarksTest, ACutAtAnyByteBeforeTheFinalNewlineFails) {
+  const Pairs like_a_mark = {{"# quorate export: end", "1"}, {"a", "2"}};
+  for (const Pairs& records : {Pairs{}, Pairs{records_[0]}, records_, like_a_mark}) {
     const std::string whole = Exported(records);
     if (!records.empty()) ExpectRecords(whole, records);
-    for (std::size_t size = 0; size < whole.size(); ++size)
+    for (std::size_t size = 0; size < WithoutFinalNewline(whole).size(); ++size)
       ExpectFailure(whole.substr(0, size), records);
   }
+}
+
+TEST_P(ExportMarksTest, AnEditorMayRemoveTheFinalNewline) {
+  ExpectRecords(WithoutFinalNewline(Exported(records_)), records_);
 }
 
 TEST_P(ExportMarksTest, AnotherExportDoesNotHideACut) {
   const std::string whole = Exported(records_);
   ExpectRecords(Exported({records_[0]}) + Exported({}) + Exported({records_[1], records_[2]}),
                 records_);
-  for (std::size_t size = 1; size < whole.size(); ++size) {
+  for (std::size_t size = 1; size < WithoutFinalNewline(whole).size(); ++size) {
     ExpectFailure(whole + whole.substr(0, size), records_);
     if (size > whole.find('\n')) ExpectFailure(whole.substr(0, size) + whole, records_);
   }
