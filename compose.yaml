@@ -13,7 +13,7 @@ x-node: &node
 
 x-environment: &environment
   QUORATE_CLUSTER: 1=node1:7101,2=node2:7101,3=node3:7101
-  QUORATE_INSECURE: "true"
+  QUORATE_INSECURE: "true"  # no TLS, so the ports below are published on 127.0.0.1 only
   QUORATE_HTTP_API: "true"
   # Nodes advertise their addresses on the host. Inside the network, these routes replace them.
   QUORATE_HTTP_API_ROUTE: &routes 127.0.0.1:7001=node1:7001,127.0.0.1:7002=node2:7001,127.0.0.1:7003=node3:7001

@@ -8,7 +8,7 @@ import socket
 import subprocess
 import unittest
 
-from cluster import Cluster, free_ports, wait_until
+from cluster import BIN, Cluster, free_ports, wait_until
 
 USAGE, TRY_AGAIN = 2, 75
 ENTRY_POINT = pathlib.Path(__file__).resolve().parents[2] / "ops/container/quorate-entrypoint"
@@ -52,6 +52,14 @@ class InContainer(unittest.TestCase):
             wait_until(lambda: "waiting to join" in node.http("/readyz")[1], 20, "the wait to join")
             node.signal(number)
             self.assertEqual(node.process.wait(20), 0)
+
+
+class Defaults(unittest.TestCase):
+    def test_only_the_operator_sets_insecure(self):
+        for variables, expected in (({}, False), ({"QUORATE_INSECURE": "true"}, True)):
+            environment = {"PATH": f"{BIN}:{os.environ['PATH']}", **variables}
+            settings = subprocess.check_output(["bash", ENTRY_POINT, "--print-config"], env=environment, text=True)
+            self.assertEqual(("bootstrap=true" in settings, "insecure=true" in settings), (True, expected), settings)
 
 
 class BootstrapMarker(unittest.TestCase):

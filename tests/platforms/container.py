@@ -22,6 +22,7 @@ from container_support import ROOT, check, find_programs, run, start, wait_until
 
 NAME = f"quorate-check-{os.getpid()}"
 NODES = (1, 2, 3)
+INSECURE = "--env=QUORATE_INSECURE=true"
 # These settings also work where podman itself runs in a container.
 PODMAN_SETTINGS = """[containers]
 default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]
@@ -126,8 +127,18 @@ def single_container(situation, *arguments):
         podman("rm", "--force", "--volumes", "--time=0", container)
 
 
+def check_closed_by_default(image):
+    for arguments in ((), ("--dev",)):
+        done = podman("run", "--rm", "--pull=never", "--network=none", image, *arguments, code=1)
+        check(
+            "quorate certs create" in done.stderr and "QUORATE_INSECURE=true" in done.stderr,
+            f"the image with the arguments {list(arguments)} exits, and gives both ways forward",
+            done.stderr,
+        )
+
+
 def check_default_command(image):
-    with single_container("on a serving node", "--publish=127.0.0.1:7201:7201", image) as container:
+    with single_container("on a serving node", INSECURE, "--publish=127.0.0.1:7201:7201", image) as container:
         wait_until(lambda: healthy(container), 60, "a healthy container")
         process = podman("exec", container, "cat", "/proc/1/status").stdout
         check(
@@ -140,13 +151,13 @@ def check_default_command(image):
             podman("exec", container, "quorate", "get", "hello").stdout.strip() == "world",
             "a single node keeps its data",
         )
-    with single_container("in dev mode", image, "--dev") as container:
+    with single_container("in dev mode", INSECURE, image, "--dev") as container:
         wait_until(lambda: healthy(container), 60, "a healthy container")
 
 
 def check_shutdown_during_startup(image):
-    node = ["--id=1", "--advertise-client-addr=127.0.0.1:7001"]
-    bootstrap = [*node, "--bootstrap", "--insecure"]
+    node = ["--id=1", "--advertise-client-addr=127.0.0.1:7001", "--insecure"]
+    bootstrap = [*node, "--bootstrap"]
     blocked_restore = ["sh", "-c", 'mkfifo /tmp/backup && exec quorate-entrypoint "$@" --restore=/tmp/backup', "sh"]
     for activity, command in (
         ("not bootstrapped", [*bootstrap, "--cluster=1=127.0.0.1:7101,2=127.0.0.1:7102"]),
@@ -322,6 +333,7 @@ def main():
         image = options.image or build_image(
             cleanup, options.base_image or make_base_image(cleanup, directory), options.jobs
         )
+        check_closed_by_default(image)
         check_default_command(image)
         check_shutdown_during_startup(image)
         check_tls(image)

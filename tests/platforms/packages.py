@@ -152,7 +152,8 @@ def check(files, archive, directory):
     step("creating a minimal system, and installing the server and the CLI")
     system = System(directory / "system", archive)
     system.apt("update")
-    system.apt("install", *system.copy_in(programs))
+    output = system.apt("install", *system.copy_in(programs))
+    expect("insecure = true" in output, "the installation does not name the line that a plaintext node needs")
     step("making a bootable copy of the system")
     system.apt("install", *GUEST_PACKAGES)
     for package in programs:

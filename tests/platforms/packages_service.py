@@ -77,7 +77,8 @@ def check_reload_and_crash(machine: Machine) -> None:
 def upgrade(machine: Machine) -> None:
     step("upgrading the packages")
     process = machine.show("quorated", "MainPID")
-    machine.run(f"dpkg --install {NEXT_PACKAGES}/*.deb")
+    output = machine.run(f"dpkg --install {NEXT_PACKAGES}/*.deb")
+    expect("insecure" not in output, "the upgrade offers `insecure` to a node with mutual TLS")
     expect(machine.run("dpkg-query --show quorate-server").strip().endswith("+next"), "the upgrade did not happen")
     expect(machine.show("quorated", "MainPID") == process, "the upgrade stopped or restarted the node")
     expect(machine.show("quorated", "UnitFileState") == "enabled", "the upgrade disabled the service")
