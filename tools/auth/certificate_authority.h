@@ -57,6 +57,11 @@ class CertificateAuthority {
   // error message and leaves the list unchanged.
   std::string Revoke(const std::vector<std::string>& names) const;
 
+  // Copies the certificates of authority.crt to authority.pem, unless that file is up to date. It
+  // is for other programs, some of which reject a CRL. The caller holds the AuthorityLock. Returns
+  // an error message, or an empty string on success.
+  std::string ExportCertificates() const;
+
  private:
   struct OpenSslDeleter {
     void operator()(EVP_PKEY* key) const { EVP_PKEY_free(key); }

@@ -6,6 +6,7 @@
 #include <string>
 #include <vector>
 
+#include "tools/auth/authority_lock.h"
 #include "tools/auth/certificate_authority.h"
 #include "tools/auth/certs_create.h"
 #include "tools/common/command.h"
@@ -29,8 +30,12 @@ ExitCode Revoke(const CertsArguments& arguments) {
   const std::string error = authority ? authority->Revoke(arguments.revoked) : authority.error();
   if (!error.empty()) return PrintError(error), kExitOther;
   std::printf(
-      "%s/authority.crt now includes the revocation list: copy it to all nodes and clients\n",
+      "%s/authority.crt now includes the revocation list: copy it to all nodes and Quorate "
+      "clients. Other programs use authority.pem\n",
       arguments.directory.c_str());
+  const AuthorityLock lock(arguments.directory);
+  const std::string export_error = authority->ExportCertificates();
+  if (!export_error.empty()) return PrintError(export_error), kExitOther;
   return kExitOk;
 }
 
@@ -150,7 +155,8 @@ std::vector<Command> AddCerts(Syntax app) {
   create.Footer(
       "An existing CA and existing certificates are kept, so use the same directory to add "
       "members\n"
-      "and clients later.\n"
+      "and clients later. Nodes and Quorate clients trust authority.crt. Other programs trust\n"
+      "authority.pem, which has the same certificates but never a revocation list.\n"
       "Examples:\n"
       "  quorate certs create certs --cluster prod --hosts 10.0.0.1,10.0.0.2,10.0.0.3\n"
       "  quorate certs create certs --cluster prod --hosts 4=10.0.0.4 --clients backup,shop");

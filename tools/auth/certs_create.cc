@@ -215,10 +215,14 @@ ExitCode CreateCertificates(const CertsCreateArguments& arguments) {
     }
     cluster = ca_cluster;
   }
+  if (const std::string error = authority->ExportCertificates(); !error.empty()) {
+    PrintError(error);
+    if (lock.error().empty()) return kExitOther;  // the directory is not read-only
+  }
   if (created) {
     std::printf(
-        "%s/authority.crt: CA certificate for all nodes and clients. Do not copy authority.key to "
-        "the nodes\n",
+        "%s/authority.crt: CA certificate for all nodes and Quorate clients. Other programs use "
+        "authority.pem. Do not copy authority.key to the nodes\n",
         arguments.directory.c_str());
   }
   if (arguments.clients.empty()) {

@@ -240,7 +240,7 @@ leader_id() {
 what_next() {
   local cli=$bin/quorate leader curl=http
   if [ -d "$certs" ]; then
-    curl="--cacert $certs/authority.crt https"
+    curl="--cacert $certs/authority.pem https"
     printf '\nTo use TLS from this shell:\n  export%s \\\n   %s\n' \
       "$(shell_words "QUORATE_TLS_AUTHORITY=$QUORATE_TLS_AUTHORITY")" \
       "$(shell_words "QUORATE_TLS_CERTIFICATE=$QUORATE_TLS_CERTIFICATE" "QUORATE_TLS_KEY=$QUORATE_TLS_KEY")"
@@ -269,7 +269,7 @@ what_next_with_etcd() {
   local urls; urls=$(addresses etcd_port)
   local etcdctl="etcdctl --endpoints $urls"
   if [ -d "$certs" ]; then
-    etcdctl="etcdctl --endpoints https://${urls//,/,https://} --cacert $certs/authority.crt"
+    etcdctl="etcdctl --endpoints https://${urls//,/,https://} --cacert $certs/authority.pem"
     etcdctl+=" --cert $certs/client.crt --key $certs/client.key"
   fi
   cat <<NEXT
@@ -409,7 +409,7 @@ observe() {
   local program targets port owner options=() scheme='scheme: http'
   port=$(prometheus_port)
   local pages=http://127.0.0.1:$port
-  [ ! -d "$certs" ] || scheme="scheme: https, tls_config: {ca_file: $PWD/$certs/authority.crt}"
+  [ ! -d "$certs" ] || scheme="scheme: https, tls_config: {ca_file: $PWD/$certs/authority.pem}"
   [ -n "$(running_nodes)" ] || die "no local cluster is running: start one with ./run cluster"
   owner=$(port_owner "$port"); [ -z "$owner" ] || die "port $port is in use by $owner"
   program=$(tools/scripts/debian_prometheus.sh prometheus) || exit 1

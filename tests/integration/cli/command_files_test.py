@@ -78,7 +78,7 @@ class CommandFiles(ClusterTest):
         runs = [self.start("certs", "create", folder, "--renew", "--clients", f"shared,{name}") for name in names]
         self.assertEqual({run.wait() for run in runs}, {OK})
         self.expect(OK, "certs", "revoke", folder, *names)  # This verifies their signatures.
-        self.assertEqual({file.suffix for file in folder.iterdir()}, {".crt", ".key"})
+        self.assertEqual({file.suffix for file in folder.iterdir()}, {".crt", ".key", ".pem"})
 
     def test_parallel_revocations_all_reach_a_linked_list(self):
         names = [f"client{number}" for number in range(16)]
@@ -88,6 +88,20 @@ class CommandFiles(ClusterTest):
         runs = [self.start("certs", "revoke", self.folder, name) for name in names]
         self.assertEqual({run.wait() for run in runs}, {OK})
         self.assertEqual(self.expect(OK, "certs", "show", published).count(b", since "), len(names))
+
+    def test_other_programs_get_the_certificates_without_the_revocation_list(self):
+        own, other = self.folder / "own", self.folder / "other"
+        for folder in own, other:
+            self.expect(OK, "certs", "create", folder)
+        authority, exported = own / "authority.crt", own / "authority.pem"
+        self.assertEqual(exported.read_text(), authority.read_text())
+        both = authority.read_text() + (other / "authority.crt").read_text()
+        authority.write_text(both)
+        for words in ("revoke", own, "client"), ("create", own):
+            self.expect(OK, "certs", *words)
+            self.assertIn("BEGIN X509 CRL", authority.read_text())
+            self.assertEqual(exported.read_text(), both)
+            exported.unlink()
 
 
 if __name__ == "__main__":
