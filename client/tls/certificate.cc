@@ -66,9 +66,14 @@ std::string JoinHosts(const std::vector<std::string>& hosts) {
   return text.empty() ? "no host" : text;
 }
 
+// Some certificates have the final dot in their names.
 bool MatchesHost(X509& certificate, const std::string& host) {
-  return X509_check_ip_asc(&certificate, host.c_str(), 0) == 1 ||
-         X509_check_host(&certificate, host.data(), host.size(), 0, nullptr) == 1;
+  const auto has_name = [&certificate](const std::string& name) {
+    return X509_check_host(&certificate, name.data(), name.size(), 0, nullptr) == 1;
+  };
+  const std::string name = WithoutFinalDot(host);
+  return X509_check_ip_asc(&certificate, host.c_str(), 0) == 1 || has_name(name) ||
+         has_name(name + '.');
 }
 
 }  // namespace
@@ -165,6 +170,11 @@ std::optional<Identity> CommonNameIdentity(const X509& certificate) {
     return Identity{.cluster = "", .client = std::move(name)};
   }
   return std::nullopt;
+}
+
+std::string WithoutFinalDot(std::string host) {
+  if (host.size() > 1 && host.back() == '.') host.pop_back();
+  return host;
 }
 
 Validation<> ValidateCertificate(X509& certificate, const VerifyPolicy& policy) {

@@ -74,6 +74,8 @@ RevocationList Describe(X509_CRL& list);
 // The client that the subject's common name identifies. Of several, the last one counts, as in
 // etcd. Empty if there is none, or if no user can have that name.
 std::optional<Identity> CommonNameIdentity(const X509& certificate);
+// A final dot makes a host name absolute, and is not part of the name in a certificate or in SNI.
+std::string WithoutFinalDot(std::string host);
 // Applies `policy` to a certificate whose chain is already verified. The error continues the phrase
 // "its certificate ...".
 Validation<> ValidateCertificate(X509& certificate, const VerifyPolicy& policy);

@@ -9,6 +9,7 @@
 #include "client/tls/openssl_use.h"
 #include "client/tls/pem_file.h"
 #include "client/tls/revocation.h"
+#include "client/tls/revocation_watch.h"
 
 namespace quorate::tls {
 namespace {
@@ -39,6 +40,10 @@ Validation<> ValidateDates(const X509& certificate) {
       &certificate, expired ? X509_V_ERR_CERT_HAS_EXPIRED : X509_V_ERR_CERT_NOT_YET_VALID));
 }
 
+void ApplyToOpenConnections(const std::shared_ptr<const Credentials>& loaded) {
+  EndRevokedConnections(loaded->ca_file(), {loaded, SSL_CTX_get_cert_store(loaded->context())});
+}
+
 }  // namespace
 
 void Credentials::Free::operator()(SSL_CTX* context) const {
@@ -55,13 +60,15 @@ Credentials::Loaded Credentials::Load(const Files& files) {
   const OpenSslUse openssl;
   if (!openssl) return fail(files.ca, "the process is exiting");
   std::shared_ptr<Credentials> credentials(new Credentials());
+  credentials->ca_file_ = files.ca;
   credentials->context_.reset(SSL_CTX_new(TLS_method()));
   SSL_CTX* const context = credentials->context();
   ERR_clear_error();
   SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
   SSL_CTX_set_ciphersuites(context, kCiphers);
   SSL_CTX_set_options(context, SSL_OP_IGNORE_UNEXPECTED_EOF | SSL_OP_CIPHER_SERVER_PREFERENCE);
-  // Connections are long-lived, so session resumption is not worth its cost.
+  // Connections are long-lived, so session resumption is not worth its cost. It would also skip
+  // the check for revocation.
   SSL_CTX_set_num_tickets(context, 0);
   SSL_CTX_set_session_cache_mode(context, SSL_SESS_CACHE_OFF);
   SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE | SSL_MODE_ACCEPT_MOVING_WRITE_BUFFER |
@@ -118,6 +125,7 @@ tl::expected<std::shared_ptr<ReloadableCredentials>, std::string> ReloadableCred
   const Stamps before = StampsOf(files);
   auto loaded = Credentials::Load(files);
   if (!loaded) return tl::make_unexpected(loaded.error());
+  ApplyToOpenConnections(*loaded);
   return std::shared_ptr<ReloadableCredentials>(
       new ReloadableCredentials(files, before, *std::move(loaded)));
 }
@@ -151,6 +159,7 @@ tl::expected<bool, std::string> ReloadableCredentials::Reload() {
     if (now == loaded_stamps_) return false;
   }
   auto loaded = LoadReplacement();
+  if (loaded) ApplyToOpenConnections(*loaded);
   const MutexLock lock(mutex_);
   reported_error_ = loaded ? std::string() : loaded.error();
   if (!loaded) return tl::make_unexpected(loaded.error());

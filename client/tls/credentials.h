@@ -38,6 +38,7 @@ class Credentials {
   static Loaded Load(const Files& files);
 
   SSL_CTX* context() const { return context_.get(); }
+  const std::string& ca_file() const { return ca_file_; }
   const std::optional<Certificate>& own_certificate() const { return own_certificate_; }
   // Checks that peers which trust the same CAs would accept this side's certificate as that of
   // `member`. The error continues the phrase "the certificate ...".
@@ -51,10 +52,12 @@ class Credentials {
   Credentials() = default;
 
   std::unique_ptr<SSL_CTX, Free> context_;
+  std::string ca_file_;
   std::optional<Certificate> own_certificate_;
 };
 
-// Holds the credentials from the last successful load of the files. Thread-safe.
+// Holds the credentials from the last successful load of the files. Each such load ends the open
+// connections of revoked certificates (revocation_watch.h). Thread-safe.
 class ReloadableCredentials {
  public:
   static tl::expected<std::shared_ptr<ReloadableCredentials>, std::string> Open(const Files& files);

@@ -3,6 +3,8 @@
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 
+#include <memory>
+
 namespace quorate::tls {
 namespace {
 
@@ -10,11 +12,14 @@ bool IsSignedBy(X509_CRL* list, const X509* authority) {
   return X509_CRL_verify(list, X509_get0_pubkey(authority)) == 1;
 }
 
-bool IsSignedByTrustedCa(X509_CRL* list, X509_STORE_CTX* check) {
+// True if a trusted CA has signed `list`, and has not signed `certificate`.
+bool IsOfAnotherTrustedCa(X509_CRL* list, X509* certificate, X509_STORE_CTX* check) {
   STACK_OF(X509)* const named = X509_STORE_CTX_get1_certs(check, X509_CRL_get_issuer(list));
   bool found = false;
   for (int i = 0; i < sk_X509_num(named) && !found; ++i) {
-    found = IsSignedBy(list, sk_X509_value(named, i));
+    const X509* const authority = sk_X509_value(named, i);
+    found =
+        IsSignedBy(list, authority) && X509_verify(certificate, X509_get0_pubkey(authority)) != 1;
   }
   sk_X509_pop_free(named, X509_free);
   return found;
@@ -30,36 +35,57 @@ bool NamesAnotherKey(const X509_CRL* list, X509* issuer) {
 
 // Two CAs may share a name and serial numbers. A list that cannot be attributed to another CA
 // applies: a damaged signature must not readmit a revoked certificate.
-bool Applies(X509_CRL* list, X509* issuer, X509_STORE_CTX* check) {
-  if (issuer == nullptr || IsSignedBy(list, issuer)) return true;
-  return !NamesAnotherKey(list, issuer) && !IsSignedByTrustedCa(list, check);
+bool Applies(X509_CRL* list, X509* certificate, X509* issuer, X509_STORE_CTX* check) {
+  if (issuer != nullptr && IsSignedBy(list, issuer)) return true;
+  if (issuer != nullptr && NamesAnotherKey(list, issuer)) return false;
+  return !IsOfAnotherTrustedCa(list, certificate, check);
 }
 
-bool IsRevoked(X509_STORE_CTX* check) {
-  const STACK_OF(X509)* const chain = X509_STORE_CTX_get0_chain(check);
-  X509* const leaf = sk_X509_value(chain, 0);
-  X509* const issuer = sk_X509_num(chain) > 1 ? sk_X509_value(chain, 1) : nullptr;
-  STACK_OF(X509_CRL)* const lists = X509_STORE_CTX_get1_crls(check, X509_get_issuer_name(leaf));
-  bool revoked = false;
-  for (int i = 0; i < sk_X509_CRL_num(lists) && !revoked; ++i) {
+// `issuer` is null at the end of the chain.
+bool IsListed(X509* certificate, X509* issuer, X509_STORE_CTX* check) {
+  STACK_OF(X509_CRL)* const lists =
+      X509_STORE_CTX_get1_crls(check, X509_get_issuer_name(certificate));
+  bool listed = false;
+  for (int i = 0; i < sk_X509_CRL_num(lists) && !listed; ++i) {
     X509_CRL* const list = sk_X509_CRL_value(lists, i);
     X509_REVOKED* entry = nullptr;
     // 2 would mean that the entry has the reason removeFromCRL.
-    revoked = X509_CRL_get0_by_cert(list, &entry, leaf) == 1 && Applies(list, issuer, check);
+    listed = X509_CRL_get0_by_cert(list, &entry, certificate) == 1 &&
+             Applies(list, certificate, issuer, check);
   }
   sk_X509_CRL_pop_free(lists, X509_CRL_free);
-  return revoked;
+  return listed;
+}
+
+// A root CA is exempt, because it may have given its own serial number to another certificate.
+bool IsAnyListed(const STACK_OF(X509) * chain, X509_STORE_CTX* check) {
+  ERR_set_mark();  // a signature that does not match is not an error of this connection
+  const int size = sk_X509_num(chain);
+  bool listed = false;
+  for (int i = 0; i < size && !listed; ++i) {
+    X509* const certificate = sk_X509_value(chain, i);
+    X509* const issuer = i + 1 < size ? sk_X509_value(chain, i + 1) : nullptr;
+    const bool is_root = i > 0 && issuer == nullptr && X509_self_signed(certificate, 0) == 1;
+    listed = !is_root && IsListed(certificate, issuer, check);
+  }
+  ERR_pop_to_mark();
+  return listed;
 }
 
 }  // namespace
 
 int RevocationCallback(int preverified, X509_STORE_CTX* check) {
   if (preverified != 1 || X509_STORE_CTX_get_error_depth(check) != 0) return preverified;
-  ERR_set_mark();  // a signature that does not match is not an error of this connection
-  const bool revoked = IsRevoked(check);
-  ERR_pop_to_mark();
-  if (revoked) X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REVOKED);
-  return revoked ? 0 : 1;
+  if (!IsAnyListed(X509_STORE_CTX_get0_chain(check), check)) return 1;
+  X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REVOKED);
+  return 0;
+}
+
+bool IsRevoked(const STACK_OF(X509) * chain, X509_STORE& trusted) {
+  const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
+                                                                              &X509_STORE_CTX_free);
+  X509_STORE_CTX_init(check.get(), &trusted, nullptr, nullptr);
+  return IsAnyListed(chain, check.get());
 }
 
 }  // namespace quorate::tls

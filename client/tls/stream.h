@@ -6,6 +6,7 @@
 //   credentials.h         loads and reloads the CA, certificate and key files
 //   certificate.h         the identity in a certificate, and which identities are accepted
 //   revocation.h          certificate revocation lists
+//   revocation_watch.h    ends the open connections of revoked certificates
 //   certificate_expiry.h  when certificates and revocation lists expire
 //   signature.h           signs messages with a certificate's key, and verifies them
 //   alpn.h                negotiates HTTP/2
@@ -39,7 +40,8 @@ enum class ClientAuth : std::uint8_t { kNone, kOptional, kRequired };
 inline constexpr unsigned char kHandshakePrefix[] = {0x16, 0x03};
 
 // Never blocks and never raises SIGPIPE. Unlike asio::ssl::stream, it lets OpenSSL use the socket
-// directly, so it avoids copies and holds no buffers while idle. Not thread-safe.
+// directly, so it avoids copies and holds no buffers while idle. It breaks once the other side's
+// certificate is revoked (revocation_watch.h). Not thread-safe.
 class Stream {
  public:
   using Socket = boost::asio::ip::tcp::socket;
@@ -67,6 +69,7 @@ class Stream {
   using PeerObserver = std::function<std::shared_ptr<void>(const Certificate&)>;
   void ObservePeer(PeerObserver observer);
 
+  // Only Close() may close the socket of a TLS stream.
   Socket& socket() { return socket_; }
   const Socket& socket() const { return socket_; }
   bool is_pipe() const { return pipe_ != nullptr; }
@@ -259,9 +262,10 @@ class Stream {
   std::size_t ReadSecure(void* data, std::size_t size, error_code& error);
   std::size_t WriteSecure(const void* data, std::size_t size, error_code& error);
 
+  // Null for plaintext. It must end before its socket closes, so an assignment replaces it first.
+  std::unique_ptr<Session> session_;
   Socket socket_;
-  std::unique_ptr<Session> session_;  // null for plaintext
-  std::unique_ptr<PipeEnd> pipe_;     // null for TCP
+  std::unique_ptr<PipeEnd> pipe_;  // null for TCP
   std::string pipe_address_;
   bool network_trusted_ = false;
   bool ready_ = true;

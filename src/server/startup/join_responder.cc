@@ -29,8 +29,7 @@ class JoinResponder::Exchange : public std::enable_shared_from_this<Exchange> {
   void Start() {
     timer_.expires_after(kTimeout);
     timer_.async_wait([weak = weak_from_this()](const ErrorCode&) {
-      ErrorCode ignored;
-      if (const auto self = weak.lock()) self->stream_.socket().close(ignored);
+      if (const auto self = weak.lock()) self->stream_.Close();
     });
     stream_.AsyncHandshake([self = shared_from_this()](const ErrorCode& error) {
       if (!error) self->Read();

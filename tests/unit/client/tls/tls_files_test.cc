@@ -169,6 +169,20 @@ TEST_F(TlsFiles, ListsRejectOnlyTheCertificatesOnThem) {
   EXPECT_EQ(RejectionReason(ca_.pem() + List(namesake)), revoked) << "its signature may be damaged";
 }
 
+TEST_F(TlsFiles, AListRevokesAllThatAnIntermediateHasIssued) {
+  const Issued intermediate = Issue("intermediate", &ca_);
+  const Issued namesake = Issue("ca", nullptr);
+  const auto is_accepted = [&](const std::string& trusted) {
+    Write(trusted, Issue("member", &intermediate), intermediate.pem());
+    return Credentials::Load(files_).value()->ValidateForMember(kMember).has_value();
+  };
+  for (const std::string& trusted : {ca_.pem(), ca_.pem() + intermediate.pem()}) {
+    EXPECT_TRUE(is_accepted(trusted + List(ca_, {.serial = 2})));
+    EXPECT_TRUE(is_accepted(trusted + namesake.pem() + List(namesake)));
+    EXPECT_FALSE(is_accepted(trusted + List(ca_)));
+  }
+}
+
 TEST_F(TlsFiles, FarDatesAreReadCorrectly) {
   const Issued root = Issue("ca", nullptr, "99991231235959Z");
   Write(root.pem(), Issue("member", &root, "23000101000000Z"));

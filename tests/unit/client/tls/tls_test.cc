@@ -194,6 +194,22 @@ TEST(Tls, AClientMeetsANodeByItsHost) {
   EXPECT_HAS(wrong.server, "the peer rejected the local certificate");
 }
 
+TEST(Tls, OneFinalDotOfAHostIsIgnored) {
+  const Certificates prod("prod");
+  EXPECT_EQ(Meet(prod.Client(), {.host = "db.example."}, prod.Member(1)).client, "");
+  for (const char* host : {"db.example..", "db.", "."}) {
+    EXPECT_HAS(Meet(prod.Client(), {.host = host}, prod.Member(1)).client, "not for");
+  }
+  boost::asio::io_context io;
+  Sockets sockets(io);
+  Stream dials =
+      Stream::Dialled(std::move(sockets.dialled), Load(prod.Client()), {.host = "db.example."});
+  dials.Handshake();
+  std::string hello(1 << 16, ' ');
+  hello.resize(sockets.accepted.read_some(boost::asio::buffer(hello)));
+  EXPECT_TRUE(Has(hello, std::string("\0\x0a", 2) + "db.example")) << "SNI, after its length";
+}
+
 TEST(Tls, WhoIsNoMemberIsNotTakenForOne) {
   const Certificates prod("prod");
   const VerifyPolicy members{.cluster = "prod"};
@@ -245,6 +261,66 @@ TEST(Tls, WhoIsRevokedIsRefusedByBothSides) {
   EXPECT_EQ(met.client, "the peer rejected the local certificate: it has been revoked");
   EXPECT_EQ(Meet(prod.Client(), {}, member).client, "its certificate has been revoked");
   EXPECT_EQ(Meet(prod.Client(), {}, prod.Member(2)).client, "");
+}
+
+// Both ends of a connection. Neither has begun its handshake.
+struct Link {
+  Link(const Files& client, const Files& server)
+      : dials(Stream::Dialled(std::move(sockets.dialled), Load(client), {})),
+        accepts(Stream::Accepted(std::move(sockets.accepted), Load(server), ClientAuth::kRequired,
+                                 {})) {}
+
+  void Handshake() {
+    for (Stream* end : {&dials, &accepts}) end->AsyncHandshake([](const error_code&) {});
+    io.run_for(kHangLimit);
+  }
+
+  boost::asio::io_context io;
+  Sockets sockets{io};
+  Stream dials;
+  Stream accepts;
+};
+
+std::string WriteError(Stream& stream) {
+  error_code error;
+  stream.write_some(kHello.data(), kHello.size(), error);
+  return error ? stream.DescribeError(error) : "";
+}
+
+TEST(Tls, ALoadedRevocationBreaksOpenConnectionsInBothDirections) {
+  const Certificates prod("prod");
+  const Files revoked = prod.Member(1);
+  const Files node = prod.Member(2);
+  const auto credentials = ReloadableCredentials::Open(node).value();
+  Link inbound(revoked, node);
+  Link outbound(node, revoked);
+  Link other(prod.Client(), node);
+  for (Link* link : {&inbound, &outbound, &other}) link->Handshake();
+  prod.Revoke(revoked);
+  EXPECT_EQ(WriteError(inbound.dials), "");
+  EXPECT_EQ(WriteError(outbound.accepts), "");
+  ASSERT_TRUE(credentials->Reload().value());
+  for (Stream* end : {&inbound.accepts, &outbound.dials}) {
+    std::string heard(kHello.size(), ' ');
+    error_code error;
+    EXPECT_EQ(end->read_some(heard.data(), heard.size(), error), 0U) << "it had arrived before";
+    EXPECT_EQ(WriteError(*end), "its certificate has been revoked");
+  }
+  EXPECT_EQ(WriteError(other.accepts), "");
+  EXPECT_EQ(WriteError(other.dials), "");
+}
+
+TEST(Tls, ALoadedRevocationFailsAHandshakeThatBeganBeforeIt) {
+  const Certificates prod("prod");
+  const Files revoked = prod.Client();
+  const Files node = prod.Member(1);
+  const auto credentials = ReloadableCredentials::Open(node).value();
+  Link link(revoked, node);
+  prod.Revoke(revoked);
+  ASSERT_TRUE(credentials->Reload().value());
+  link.Handshake();
+  EXPECT_FALSE(link.accepts.ready());
+  EXPECT_EQ(link.accepts.DescribeError({}), "its certificate has been revoked");
 }
 
 // The authorities have the same name, as during a change from one to the other.
