@@ -18,9 +18,9 @@
 
 #include "base/assert.h"
 #include "base/progress.h"
+#include "base/unavailable_errors.h"
 #include "storage/files/direct_file.h"
 #include "storage/files/inodes.h"
-#include "storage/files/unavailable.h"
 
 namespace quorate::storage {
 namespace {

@@ -6,7 +6,7 @@
 #include <system_error>
 #include <utility>
 
-#include "storage/files/unavailable.h"
+#include "base/unavailable_errors.h"
 
 namespace quorate::storage {
 namespace {
