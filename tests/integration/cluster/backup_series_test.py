@@ -225,11 +225,16 @@ class Series(ClusterTest):
         retain, find, compare, write = code_blocks("backup-restore.md", "Undo a mistaken delete")
         self.expect(OK, "del", "--prefix", "shop/", "--step", 4)
         self.expect(OK, "put", "shop/3", "newer")
+        lease = self.expect(OK, "lease", "grant", "1h").decode().strip()
+        self.expect(OK, "put", "shop/4", "leased", "--lease", lease)
         follow(retain)
         deletes = follow(find.replace("timeout 10 quorate watch", "quorate watch --limit 23")).splitlines()
         self.assertEqual(len(deletes), 11)
-        follow(compare.replace("1093", deletes[0].split()[0]) + write)
-        self.assertEqual(self.expect(OK, "export", "shop/"), expected.replace(b"shop/3\t3", b"shop/3\tnewer"))
+        expected = expected.replace(b"shop/3\t3", b"shop/3\tnewer").replace(b"shop/4\t4\n", b"")
+        for _ in range(2):  # The second run finds no missing key.
+            follow(compare.replace("1093", deletes[0].split()[0]) + write)
+            self.assertEqual(self.expect(OK, "export", "shop/"), expected)
+            self.assertEqual(self.expect(OK, "get", "shop/4").strip(), b"leased")
 
 
 class RestoreTest(unittest.TestCase):
