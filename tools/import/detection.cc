@@ -207,8 +207,7 @@ std::optional<Detection> DetectAssignments(const Source::Head& head, const HeadL
       std::ranges::any_of(lines, MayHaveLiteralBackslash)) {
     return Undetectable(
         "is not a valid .env file, and has quotes or backslashes: use --format properties if "
-        "quotes "
-        "are data and backslashes are escapes. Otherwise remove the quotes and double the "
+        "quotes are data and backslashes are escapes. Otherwise remove the quotes and double the "
         "backslashes first");
   }
   return PropertiesDetected();
