@@ -129,6 +129,7 @@ void AddScanItem(Object& json, const Item& item, bool keys_only) {
   json["index"] = item.revision;
   AddTtl(json, item.ttl);
   AddMetadata(json, item);
+  if (item.attached) json["attached"] = true;
 }
 
 template <typename Object>

@@ -39,8 +39,8 @@ std::optional<std::string> DetectJson(const Source::Head& head, const JsonDialec
 
 // Converts the plain fields key and value, or their base64 forms, like JsonDialect::convert.
 std::optional<Record> ConvertKeyAndValue(const JsonObject& object, RecordSink& sink);
-// Handles the fields ttl_ms and lease. `ttl` is as for ParseRecordTtl(). Returns false, after
-// reporting the reason, if the record is not imported.
+// Handles the fields ttl_ms, attached and lease. `ttl` is as for ParseRecordTtl(). Returns false,
+// after reporting the reason, if the record is not imported.
 bool ApplyExpiry(const JsonObject& object, std::string_view ttl, Record& record, RecordSink& sink);
 
 // Whether the object is a response of etcd's v2 API, or a directory in one.

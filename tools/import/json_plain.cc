@@ -52,6 +52,7 @@ bool ApplyExpiry(const JsonObject& object, std::string_view ttl, Record& record,
     return false;
   }
   record.ttl = *parsed;
+  if (object.Text("attached") == "true") return sink.KeepAttached("had a session");
   // Programs write the id in decimal or in hexadecimal, and jq may write it with an exponent.
   const std::string_view lease = object.Text("lease");
   const bool leased = lease.find_first_not_of("0x") != std::string_view::npos &&

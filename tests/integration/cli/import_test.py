@@ -154,6 +154,15 @@ class ImportAndExport(ClusterTest):
         self.assertIn(b"held/job", out)
         self.assertIn(b"will be permanent", err)
 
+    def test_a_lock_in_the_json_of_a_scan_is_not_imported(self):
+        quorate = [str(BIN / "quorate"), "--endpoints", self.cluster.endpoints()]
+        self.expect(OK, "put", "scanned/plain", "1")
+        scan = [*quorate, "lock", "scanned/job", "--", *quorate, "scan", "scanned/", "--json"]
+        listing = subprocess.run(scan, capture_output=True, timeout=60, check=True).stdout
+        self.assertIn(b"scanned/job", listing)
+        self.expect(OK, "import", "-", "--prefix", "again/", stdin=listing)
+        self.assertEqual(self.expect(OK, "scan", "again/", "--keys-only"), b"again/scanned/plain\n")
+
     def test_keys_that_consul_rejects_are_omitted_and_counted(self):
         self.expect(OK, "import", "-", stdin=b"consul//a\t1\nconsul//b\t2\nconsul/c\t3\n")
         code, out, err = self.quorate("export", "consul/", "--format", "consul")
