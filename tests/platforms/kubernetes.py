@@ -142,8 +142,6 @@ class Procedures:
         check(self.kubelet.fewest_serving == 3, "the cluster shrinks to three members, which keep running")
 
     def back_up(self) -> None:
-        for arguments in ("role set operators --admin", "user set client --roles operators", "access on"):
-            self.operator.quorate(arguments)
         self.operator.run(
             commands("Backups")[0] + "kubectl wait job/first-backup --for=condition=Complete --timeout=2m"
         )
