@@ -12,7 +12,7 @@ target_link_libraries(quorate_log PUBLIC quorate_raft PRIVATE quorate_proto)
 
 # Command execution and watch history, independent of the storage engine.
 quorate_library(quorate_commands
-  state/access/access_control.cc state/access/grant_index.cc
+  state/access/access_control.cc state/access/grant_index.cc state/access/role_references.cc
   state/allowance/allowance.cc state/allowance/chain_balances.cc state/commands/deferral.cc
   state/commands/execute.cc state/commands/execute_transaction.cc
   state/commands/execute_value.cc state/commands/sessions/opening_tokens.cc state/commands/sessions/session_responses.cc

@@ -40,7 +40,7 @@ void ConvertRole(const EtcdRole& from, std::string_view prefix, Conversion& to) 
   to.change.roles.push_back(std::move(role));
 }
 
-void ConvertUser(const EtcdUser& from, Conversion& to) {
+void ConvertUser(const EtcdUser& from, const std::set<std::string>& roles, Conversion& to) {
   const auto report = [&](std::string_view problem) {
     to.problems.push_back(("user " + Shown(from.name) + ": ").append(problem));
   };
@@ -48,8 +48,15 @@ void ConvertUser(const EtcdUser& from, Conversion& to) {
   if (from.roles.size() > wire::kMaxAccessNames) {
     return report("a user is limited to " + std::to_string(wire::kMaxAccessNames) + " roles");
   }
-  User user{.name = from.name, .roles = from.roles};
-  std::erase_if(user.roles, [](const std::string& name) { return !IsValidUserName(name); });
+  User user{.name = from.name};
+  for (const std::string& role : from.roles) {
+    if (roles.contains(role)) {
+      user.roles.push_back(role);
+    } else if (IsValidUserName(role)) {
+      to.warnings.push_back("user " + Shown(from.name) + ": the role " + Shown(role) +
+                            " does not exist, and is left out");
+    }
+  }
   if (const Validation<> valid = ValidateBcryptHash(from.password_hash)) {
     user.bcrypt_hash = from.password_hash;
   } else if (!from.password_hash.empty()) {
@@ -78,7 +85,9 @@ Conversion ToNative(const Policy& policy, std::string_view history_prefix) {
   AccessChange& change = result.change;
   change.enforced = policy.enabled;
   for (const EtcdRole& role : policy.roles) ConvertRole(role, history_prefix, result);
-  for (const EtcdUser& user : policy.users) ConvertUser(user, result);
+  std::set<std::string> roles = {std::string(kRoot)};
+  for (const Role& role : change.roles) roles.insert(role.name);
+  for (const EtcdUser& user : policy.users) ConvertUser(user, roles, result);
   const bool has_administrator =
       std::ranges::any_of(change.users, [](const User& user) { return HasRole(user, kRoot); });
   if (has_administrator && std::ranges::none_of(change.roles, &Role::administers)) {

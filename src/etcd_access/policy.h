@@ -53,7 +53,8 @@ Role NewRole(std::string_view name);
 Role ImplicitRootRole();
 bool IsAdministrator(const Access& access, const User& user);
 
-// Permissions that cover no key are dropped. The total size is not checked.
+// Permissions that cover no key, and names of missing roles, are dropped. The total size is not
+// checked.
 Conversion ToNative(const Policy& policy, std::string_view history_prefix);
 // Exactly the administrators get the role `root`. Quotas, scrypt hashes, watch-only grants and keys
 // outside the prefix are left out.

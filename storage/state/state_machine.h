@@ -82,8 +82,9 @@ enum class Outcome : std::uint8_t {
   kTooManyPrefixes = 30,       // global ones
   kUnannounced = 31,           // it may write a global key without a notice. Never stored
   kResultLimit = 32,           // wire::Command::max_result_bytes. have: the size of the result
+  kMissingRole = 33,           // a user names it. The result's value is its name
 };
-inline constexpr Outcome kLastOutcome = Outcome::kResultLimit;  // that a session can store
+inline constexpr Outcome kLastOutcome = Outcome::kMissingRole;  // that a session can store
 
 // Decides what transactions do, and every node must decide alike: fixed for ever.
 inline constexpr std::size_t kMaxTransactionResultBytes = 1 << 20;

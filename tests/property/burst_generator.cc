@@ -32,7 +32,7 @@ std::vector<wire::Command> BurstGenerator::Next(std::uint64_t index) {
       &BurstGenerator::TakeGeneratedIds, &BurstGenerator::ContendForLeases,
       &BurstGenerator::ChurnLease,       &BurstGenerator::FillSessions,
       &BurstGenerator::FillExpiringKeys, &BurstGenerator::ReadManyVersions,
-      &BurstGenerator::MixOperations};
+      &BurstGenerator::MixOperations,    &BurstGenerator::RemoveSharedRole};
   index_ = index;
   user_ = AnyUser();
   prefix_ = PrefixOf(user_);
@@ -126,6 +126,19 @@ void BurstGenerator::EnableAccessControl() {
       grant.set_write(true);
     }
   }
+}
+
+// A short command rewrites many users.
+void BurstGenerator::RemoveSharedRole() {
+  user_ = "root";
+  wire::ChangeAccess& change = *Add().mutable_change_access();
+  change.add_roles()->set_name("shared");
+  for (std::uint64_t left = 1 + Below(kBurstKeys); left > 0; --left) {
+    wire::User& user = *change.add_users();
+    user.set_name("member" + std::to_string(left));
+    user.add_roles("shared");
+  }
+  Add().mutable_change_access()->add_removed_roles("shared");
 }
 
 void BurstGenerator::TakeGeneratedIds() {

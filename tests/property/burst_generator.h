@@ -44,6 +44,7 @@ class BurstGenerator {
   std::uint64_t NextIndex() const { return index_ + commands_.size(); }
 
   void EnableAccessControl();
+  void RemoveSharedRole();
   void TakeGeneratedIds();
   void ContendForLeases();
   void ChurnLease();

@@ -293,7 +293,12 @@ void CommandGenerator::Fill(wire::ChangeAccess& change) {
   for (std::uint64_t left = Below(3); left > 0; --left) {
     wire::User& user = *change.add_users();
     user.set_name(user_name());
-    for (std::uint64_t roles = Below(4); roles > 0; --roles) user.add_roles(role_name());
+    for (std::uint64_t roles = Below(4); roles > 0; --roles) {
+      const std::string role = role_name();
+      const bool may_be_missing =
+          model_.feature_version() < storage::feature::kExistingRoles || OneIn(3);
+      if (may_be_missing || model_.access().roles.contains(role)) user.add_roles(role);
+    }
     user.set_has_secret(OneIn(2));
     user.set_salt(std::string(OneOf<std::size_t>({0, 16}), 's'));
     user.set_hash(std::string(OneOf<std::size_t>({0, 64}), static_cast<char>(Below(256))));
@@ -306,7 +311,7 @@ void CommandGenerator::Fill(wire::ChangeAccess& change) {
     Fill(role);
   }
   if (OneIn(4)) change.add_removed_users(OneIn(10) ? "" : user_name());
-  if (OneIn(8)) change.add_removed_roles(role_name());
+  if (OneIn(5)) change.add_removed_roles(role_name());
   if (!OneIn(8)) return;
   change.set_after(Below(index_));
   change.set_basis(Number(model_.access().BasisOf(change)));

@@ -69,12 +69,20 @@ void CountRulesOfVersion23(const wire::Command& command, const storage::Applied&
   reached.Count("a range transaction keeps a session", keeps_session && ranges.then_size() > 0);
 }
 
+bool RemovesAssignedRole(const wire::ChangeAccess& change, const AccessModel& before) {
+  return std::ranges::any_of(before.users, [&](const auto& user) {
+    const auto& roles = user.second.roles();
+    return std::ranges::find_first_of(roles, change.removed_roles()) != roles.end();
+  });
+}
+
 // Applies one entry, and notes what it did.
 void Step(const raft::Entry& entry, StateModel& model, Reached& reached) {
   const Keys keys_before = model.keys();
   const storage::HistoryStatus before = model.history().status();
   const std::size_t keys = keys_before.size();
   const std::uint64_t result_bytes = model.idempotency().bytes();
+  const AccessModel access_before = model.access();
   const storage::Applied answer = model.Apply(entry);
   reached.outcomes.insert(answer.outcome);
   reached.Count("an unannounced write", answer.outcome == Outcome::kUnannounced);
@@ -94,6 +102,9 @@ void Step(const raft::Entry& entry, StateModel& model, Reached& reached) {
                 answer.repeated && !command.has_session() && !command.has_opening());
   reached.Count("results are forgotten", model.idempotency().bytes() < result_bytes);
   if (answer.repeated) return;
+  reached.Count("a removed role leaves its users",
+                model.feature_version() >= storage::feature::kExistingRoles &&
+                    RemovesAssignedRole(command.change_access(), access_before));
   const bool trims =
       command.has_maintain_history() && model.history().status().floor > before.floor;
   const bool too_large = before.max_bytes != 0 && before.bytes > before.max_bytes;

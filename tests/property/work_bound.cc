@@ -23,6 +23,8 @@ constexpr std::uint64_t kUserRowOverhead = kRowOverhead + 64;
 constexpr std::uint64_t kPassedVersions = 12;
 // The most that sessions can cache of results that are long enough for a row of their own.
 constexpr std::uint64_t kMaxResultRows = storage::kMaxTotalResponseBytes / 160;
+// The shortest such user has a name and a role of one byte, each with a tag and a length.
+constexpr std::uint64_t kMaxUsersWithRoles = wire::kMaxAccessBytes / 6;
 
 // An upper bound for some records.
 struct Records {
@@ -282,6 +284,11 @@ void WorkBound::AddAccessChange(const wire::ChangeAccess& change) {
   WriteSmallRows(static_cast<std::uint64_t>(names) + 1);
   work_.Write(0, change.ByteSizeLong());
   if (change.removed_users_size() > 0) WriteSmallRows(kMaxResultRows);
+  if (change.roles_size() + change.removed_roles_size() > 0) {  // every user may lose the name
+    WriteSmallRows(kMaxUsersWithRoles);
+    work_.Write(0, wire::kMaxAccessBytes);
+  }
+  result_bytes_ += kUserRowOverhead;  // the name of a missing role
 }
 
 void WorkBound::AddOperation(const wire::Command& command) {

@@ -276,12 +276,13 @@ User UpdatedUser(const Access& current, const UserArguments& arguments) {
   return user;
 }
 
-void WarnOfMissingRoles(const Access& current, const User& user) {
-  for (const std::string& role : user.roles) {
-    const bool exists = std::any_of(current.roles.begin(), current.roles.end(),
-                                    [&](const Role& one) { return one.name == role; });
-    if (!exists) PrintError("role " + role + " does not exist yet, so it grants no permissions");
-  }
+// A change can succeed with such a name if the user already had it, or below feature version 23.
+void LeaveOutMissingRoles(const Access& current, User& user) {
+  std::erase_if(user.roles, [&](const std::string& role) {
+    const bool missing = std::ranges::count(current.roles, role, &Role::name) == 0;
+    if (missing) PrintError("warning: role " + role + " does not exist, so it grants nothing");
+    return missing;
+  });
 }
 
 // Applies the change that `plan` derives from the current policy, and plans again after a conflict.
@@ -319,7 +320,7 @@ ExitCode SetUser(const Settings& settings, const UserArguments& arguments) {
     user = UpdatedUser(current, arguments);
     return AccessChange{.users = {user}};
   });
-  WarnOfMissingRoles(before, user);
+  if (result) LeaveOutMissingRoles(before, user);
   const ExitCode code = ReportAccessChange(
       settings, result, "user " + user.name + " has the roles " + Joined(user.roles),
       arguments.new_secret ? stderr : stdout);
@@ -362,19 +363,8 @@ ExitCode RemoveUser(const Settings& settings, const std::string& name) {
   return ReportAccessRemoval(settings, result, "user " + name, missing);
 }
 
-void WarnOfRoleReferences(const Access& access, const std::string& role) {
-  std::vector<std::string> names;
-  for (const User& user : access.users) {
-    if (std::ranges::count(user.roles, role) > 0) names.push_back(user.name);
-  }
-  if (names.empty()) return;
-  PrintError("warning: these users still refer to role " + role +
-             ", and would get the permissions of a new role with that name: " + Joined(names));
-}
-
 ExitCode RemoveRole(const Settings& settings, const std::string& name) {
   const auto [result, before] = RemoveFromAccess(settings, {.removed_roles = {name}});
-  if (before) WarnOfRoleReferences(*before, name);
   const bool missing = before && std::ranges::count(before->roles, name, &Role::name) == 0;
   return ReportAccessRemoval(settings, result, "role " + name, missing);
 }
@@ -420,7 +410,7 @@ ExitCode Enforce(const Settings& settings, bool on) {
   if (result && on) WarnIfLockedOut(client, result->certificate.node);
   return ReportAccessChange(settings, result,
                             on ? "access control is on: permissions are enforced"
-                               : "access control is off: all clients have full access");
+                               : "access control is off: admitted clients have full access");
 }
 
 Command ShowHelp(const Syntax& syntax) {
@@ -450,7 +440,8 @@ std::vector<Command> AddUser(Syntax app) {
       .Required()
       .NotInConfig();
   set.Option("--roles", arguments->roles,
-             "Assign these comma-separated roles. The user has the permissions of all of them")
+             "Assign these comma-separated roles, which must exist. The user has the permissions "
+             "of all of them")
       .SeparatedBy(',')
       .NotInConfig();
   set.Option("--limits", arguments->limits_text,
@@ -538,7 +529,7 @@ std::vector<Command> AddRole(Syntax app) {
   Syntax remove = role.Subcommand("remove", "Delete a role");
   remove.Option("name", arguments->name, "Role name").Required().NotInConfig();
   remove.Footer(
-      "Users with this role lose its permissions.\n"
+      "Its users lose it, and do not get a later role with the same name.\n"
       "Examples:\n  quorate role remove audit");
   return {{.syntax = list,
            .run = [](const Settings& settings, Interrupt&) { return ListRoles(settings); }},
@@ -554,7 +545,7 @@ std::vector<Command> AddRole(Syntax app) {
 Command AddEnforce(Syntax app) {
   const auto state = std::make_shared<std::string>();
   Syntax access = app.Subcommand("access", "Enable or disable role-based access control");
-  access.Option("state", *state, "on enforces permissions, off gives all clients full access")
+  access.Option("state", *state, "on enforces permissions, off gives admitted clients full access")
       .Required()
       .OneOf({"on", "off"})
       .NotInConfig();

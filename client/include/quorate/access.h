@@ -52,7 +52,7 @@ struct UserLimits {
 // A user authenticates with a client certificate for `name`, or with a password (`secret`).
 struct User {
   std::string name;
-  std::vector<std::string> roles{};
+  std::vector<std::string> roles{};  // a change fails with kInvalid if it assigns a missing role
   UserLimits limits{};
   bool has_secret = false;  // in a change, true keeps the current password
   // A new password, only in a change. Nodes store only its salted hash.
@@ -79,7 +79,7 @@ struct AccessChange {
   std::vector<User> users{};  // to create or replace
   std::vector<Role> roles{};  // to create or replace
   std::vector<std::string> removed_users{};
-  std::vector<std::string> removed_roles{};
+  std::vector<std::string> removed_roles{};  // their users lose them
   std::optional<bool> enforced{};
   // If set, the change fails with kCompareFailed unless Access::index still has this value.
   std::optional<std::uint64_t> after{};

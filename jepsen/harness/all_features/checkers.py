@@ -11,7 +11,7 @@ import math
 from typing import Iterable, Iterator
 
 from harness import outcome
-from harness.all_features import history_checkers
+from harness.all_features import history_checkers, role_changes
 from harness.all_features.messages import Json, LOCKS
 from harness.all_features.model import Model
 from harness.differences import Comparison
@@ -64,7 +64,12 @@ def check(entries: list[Json]) -> list[Json]:
     return [  # the first row fills the model
         _row(
             "answers",
-            itertools.chain(_answers(writes, model), _conditional_changes(writes), _rejections(kinds["rejected"])),
+            itertools.chain(
+                _answers(writes, model),
+                _conditional_changes(writes),
+                role_changes.violations(writes, model.rise),
+                _rejections(kinds["rejected"]),
+            ),
             len(writes),
             "write results matched the model",
         ),

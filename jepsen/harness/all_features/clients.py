@@ -1,11 +1,12 @@
 """The authorized clients. Each `step()` is one short scenario; run.py calls it in a loop."""
 
+import itertools
 import time
 
 import wire
 from cluster import Cluster
 from harness import verification
-from harness.all_features import messages
+from harness.all_features import messages, role_changes
 from harness.all_features.caller import Caller
 from harness.all_features.messages import DATA, END, EXPIRING, Json, LARGE, LOCKS, LONG_TTL_US, PREFIX, QUEUE
 
@@ -287,11 +288,12 @@ class Locker:
 
 
 class Administrator:
-    """Changes users, revokes sessions, takes snapshots and compares the replicas while the faults go on."""
+    """Changes users and roles, revokes sessions, takes snapshots and compares the replicas while the faults go on."""
 
     def __init__(self, caller: Caller, cluster: Cluster) -> None:
         self.caller, self._cluster = caller, cluster
         self._quota = 0
+        self._rounds = itertools.count()
 
     def _raise_quota(self) -> None:
         """Sends two changes with the same basis. The quota never returns to a value, so late attempts change nothing."""
@@ -315,6 +317,8 @@ class Administrator:
         self.caller.write({"kind": "change_global", "fields": change})
         if chance.random() < 0.5:
             self._raise_quota()
+        elif chance.random() < 0.5:
+            role_changes.run_round(self.caller, f"round{next(self._rounds)}")
         action = chance.choice(("set_user", "revoke", "verify", "compare", "compare", "snapshot"))
         if action == "set_user":
             self.caller.write(

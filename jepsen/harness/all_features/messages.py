@@ -64,7 +64,21 @@ def access_basis(policy: Json) -> int:
     return basis
 
 
+def _role_step(step: str, name: str) -> Json:
+    changes: dict[str, Json] = {
+        "add_user": dict(users=[dict(name=name)]),
+        "assign": dict(users=[dict(name=name, roles=[name])]),
+        "create": dict(roles=[dict(name=name)]),
+        "remove": dict(removed_roles=[name]),
+    }
+    if step == "probe":
+        return dict(changes["add_user"], after=0, basis=access_basis(dict(enforced=True, users=[dict(name=name)])))
+    return changes[step]
+
+
 def _user_change(command: Json) -> Json:
+    if "role_step" in command:
+        return _role_step(command["role_step"], command["name"])
     user = dict(name=command["name"], requests_per_second=command["requests_per_second"])
     if "from_quota" in command:  # 0 stands for an absent user. `after` is always outdated, so the basis decides.
         before = [dict(user, requests_per_second=command["from_quota"])] if command["from_quota"] else []

@@ -157,7 +157,8 @@ Edit Plan(const Context& context, const pb::AuthUserGrantRoleRequest& request) {
     return Unrepresentable(
         "the role root is not an administrator role. Run `quorate role set root --administers`");
   }
-  if (std::ranges::count(user->roles, request.role()) > 0) return change;
+  // A new role `root` is given only to the users that the same change sets.
+  if (std::erase(user->roles, request.role()) > 0 && change.roles.empty()) return change;
   if (user->roles.size() >= wire::kMaxAccessNames) {
     return Unrepresentable("a user is limited to " + std::to_string(wire::kMaxAccessNames) +
                            " roles");
@@ -190,6 +191,7 @@ Edit Plan(const Context& context, const pb::AuthRoleDeleteRequest& request) {
   const auto role = FindRole(context.access, request.role());
   if (!role) return Failure(role.error());
   AccessChange change{.removed_roles = {role->name}};
+  // The state machine does this too, but only from feature::kExistingRoles on.
   for (User user : context.access.users) {
     if (std::erase(user.roles, role->name) > 0) change.users.push_back(std::move(user));
   }

@@ -2,6 +2,7 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include "client/common/parse.h"
 #include "client/proto/limits.h"
 #include "src/server/protocol/errors.h"
 
@@ -152,6 +153,15 @@ wire::Error TooManyResults(std::uint64_t bytes) {
                    OverLimit{bytes, bytes});
 }
 
+wire::Error MissingRoleError(const storage::Applied& applied) {
+  wire::WriteResult result;
+  const std::string name = result.ParseFromString(applied.result) ? result.value() : "";
+  return MakeError(wire::INVALID,
+                   fmt::format("the role {} does not exist. No changes were made: create it with "
+                               "`quorate role set` before you assign it",
+                               Quoted(name)));
+}
+
 wire::Error TooManyPrefixesError() {
   return MakeError(wire::TOO_MANY,
                    fmt::format("there can be at most {} global prefixes. Remove one, or use a "
@@ -218,6 +228,8 @@ wire::Error WriteError(const storage::Applied& applied, const Request& request,
       return MakeError(wire::DENIED,
                        "the change would leave the cluster without an administrator, and was not "
                        "made. Give another user an administrator role first");
+    case Outcome::kMissingRole:
+      return MissingRoleError(applied);
     case Outcome::kLeaseNotFound:
       return LeaseNotFound(number);
     case Outcome::kLeaseExists:

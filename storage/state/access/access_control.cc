@@ -9,6 +9,7 @@
 #include "client/proto/access_basis.h"
 #include "client/proto/limits.h"
 #include "storage/state/access/grant_index.h"
+#include "storage/state/access/role_references.h"
 #include "storage/state/ranges/command_parts.h"
 
 namespace quorate::storage {
@@ -105,9 +106,9 @@ wire::ChangeAccess WithPasswordHashes(wire::ChangeAccess change, const AccessPol
   return change;
 }
 
-bool ConditionHolds(const wire::ChangeAccess& change, const AccessPolicy& now, bool accepts_basis) {
+bool ConditionHolds(const wire::ChangeAccess& change, const AccessPolicy& now, Features features) {
   if (!change.has_after() || change.after() == now.index) return true;
-  return accepts_basis && change.has_basis() &&
+  return features.Has(feature::kMixedWrites) && change.has_basis() &&
          change.basis() == Fnv1a64(wire::EncodeBasis(change, now.enforced, now.users, now.roles));
 }
 
@@ -255,8 +256,8 @@ std::shared_ptr<const AccessPolicy> AccessStore::Get() const {
 }
 
 // Every node must decide alike, so the limit kMaxAccessBytes can never change.
-void AccessStore::Execute(const wire::Command& command, KeySpace& rows, Applied& applied,
-                          bool accepts_basis) {
+void AccessStore::Execute(const wire::Command& command, Features features, KeySpace& rows,
+                          Applied& applied) {
   const wire::ChangeAccess& requested = command.change_access();
   const std::shared_ptr<const AccessPolicy> before = Get();
   auto next = before ? std::make_shared<AccessPolicy>(*before) : std::make_shared<AccessPolicy>();
@@ -264,10 +265,19 @@ void AccessStore::Execute(const wire::Command& command, KeySpace& rows, Applied&
     applied.outcome = outcome;
     applied.have = have;
   };
-  if (!ConditionHolds(requested, *next, accepts_basis)) {
+  if (!ConditionHolds(requested, *next, features)) {
     return reject(Outcome::kCompareFailed, next->index);
   }
-  const wire::ChangeAccess change = WithPasswordHashes(requested, *next);
+  wire::ChangeAccess change = WithPasswordHashes(requested, *next);
+  if (features.Has(feature::kExistingRoles)) {
+    if (const auto missing = FindMissingRole(change, next->users, next->roles)) {
+      wire::WriteResult result;
+      result.set_value(*missing);
+      applied.result = result.SerializeAsString();
+      return reject(Outcome::kMissingRole, 0);
+    }
+    DropOutdatedRoleNames(next->users, next->roles, change);
+  }
   next->index = applied.index;
   if (change.has_enforced()) next->enforced = change.enforced();
   Replace(change.users(), change.removed_users(), next->users);
@@ -277,7 +287,7 @@ void AccessStore::Execute(const wire::Command& command, KeySpace& rows, Applied&
   if (next->enforced && !HasAdmin(*next)) return reject(Outcome::kNoAdministrator, 0);
   WriteRows(change.users(), change.removed_users(), kUserRowPrefix, rows);
   WriteRows(change.roles(), change.removed_roles(), kRoleRowPrefix, rows);
-  next->changes.push_back({next->index, command.user(), Describe(change)});
+  next->changes.push_back({next->index, command.user(), Describe(requested)});
   if (next->changes.size() > kMaxRecentChanges) next->changes.pop_front();
   std::string at;
   AppendInt(at, next->index);

@@ -15,6 +15,7 @@
 #include "base/key_set.h"
 #include "client/common/mutex.h"
 #include "client/proto/wire.pb.h"
+#include "storage/state/commands/features.h"
 #include "storage/state/key_space.h"
 
 namespace quorate::storage {
@@ -98,10 +99,8 @@ class AccessStore {
   // Loads a stored row. All rows must be loaded before the first Get(). Returns false if the row is
   // malformed.
   bool LoadRow(std::string_view name, std::string_view value);
-  // Executes a ChangeAccess command and records the outcome in `applied`. Its basis is ignored
-  // without `accepts_basis`, as older releases do.
-  void Execute(const wire::Command& command, KeySpace& rows, Applied& applied,
-               bool accepts_basis = false);
+  // Executes a ChangeAccess command and records the outcome in `applied`.
+  void Execute(const wire::Command& command, Features features, KeySpace& rows, Applied& applied);
 
   // Returns null if access control was never configured, in which case every request is allowed. A
   // caller that has already read the state at some index gets the policy of that index or a later

@@ -200,7 +200,7 @@ Share ShareOf(const wire::Command& command, const AccessPolicy* access, Features
 
 void ExecuteAccessChange(const wire::Command& command, KeySpace& rows, const Beside& beside,
                          Applied& applied) {
-  beside.access.Execute(command, rows, applied, beside.features.Has(feature::kMixedWrites));
+  beside.access.Execute(command, beside.features, rows, applied);
   if (applied.outcome != Outcome::kDone) return;
   const auto& removed = command.change_access().removed_users();
   beside.sessions.EndSessionsOf({removed.begin(), removed.end()}, beside.features, rows);

@@ -96,7 +96,7 @@ class UsersAndRoles(unittest.TestCase):
         self.assertEqual(self.warnings("role set shop --grant read:shop/"), "")
         self.warnings("user set bob --roles shop")
         self.assertIn("role Shop did not exist", self.warnings("role remove Shop"))
-        self.assertRegex(self.warnings("role remove shop"), "still refer to role shop.*: bob\n$")
+        self.assertEqual(self.warnings("role remove shop"), "")
         self.assertIn("user Bob did not exist", self.warnings("--json user remove Bob"))
         self.assertEqual(self.warnings("user remove bob"), "")
 

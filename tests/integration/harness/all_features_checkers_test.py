@@ -2,7 +2,7 @@
 
 import unittest
 
-from harness.all_features import checkers, settings
+from harness.all_features import checkers, role_changes, settings
 from harness.all_features.messages import DATA, END, EXPIRING, LOCKS, PREFIX
 from harness.feature_rise import Rise
 
@@ -146,6 +146,19 @@ class Checkers(unittest.TestCase):
             with self.subTest(fault):
                 found = verdicts(good | {name: good.get(name, {}) | fields})
                 self.assertIs(found.get(checker), False, found)
+
+    def test_roles_follow_the_rules_of_the_feature_version(self):
+        def violations(rise, codes):
+            writes = [
+                write(number + 1, {"name": "round", "role_step": step}, code=codes.get(number, "OK"))
+                for number, step in enumerate(role_changes.STEPS)
+            ]
+            return len(list(role_changes.violations(writes, rise)))
+
+        new, old = {1: "INVALID"}, {3: "COMPARE_FAILED", 6: "COMPARE_FAILED"}
+        self.assertEqual([violations(NEW, new), violations(NEW, old)], [0, 3])
+        self.assertEqual([violations(HELD, old), violations(HELD, new)], [0, 3])
+        self.assertEqual(violations(Rise(old_through=2, new_from=3), {}), 0)
 
     def test_a_listing_shows_exactly_the_groups_that_have_a_key(self):
         group = PREFIX + "history/"

@@ -149,6 +149,37 @@ void RemovedAndMissingRoles(Script& script) {
   });
 }
 
+// The log that starts at version 22 leaves names of missing roles, which meet the rules of 23.
+void StaleRoleNames(Script& script) {
+  EnforceAccess(script);
+  for (const char* user : {"bystander", "set", "removed"}) {
+    script.ChangeAccess([&](wire::ChangeAccess& change) {
+      SetUser(change, user, "created");
+      for (const char* role : {"alice", "missing", "created", "unused"}) {
+        change.mutable_users(0)->add_roles(role);
+      }
+    });
+  }
+  script.Configure(23);
+  script.ChangeAccess([](wire::ChangeAccess& change) {
+    SetRole(change, "created", "c/");
+    SetUser(change, "set", "created");
+    change.mutable_users(0)->add_roles("missing");
+    change.add_removed_users("removed");
+  });
+  script.ChangeAccess([](auto& change) { change.add_removed_roles("unused"); });
+  script.ChangeAccess([](auto& change) { SetRole(change, "alice", "other/"); });
+  script.ChangeAccess([](auto& change) { SetUser(change, "bob", "missing"); });
+  script.ChangeAccess([](wire::ChangeAccess& change) {
+    SetRole(change, "missing", "");
+    SetUser(change, "bob", "missing");
+    change.add_removed_roles("missing");
+  });
+  script.ChangeAccess([](auto& change) { change.add_removed_roles("root"); });
+  script.UseSession(script.OpenSession());
+  script.ChangeAccess([](auto& change) { SetUser(change, "bob", std::string(64, 'r')); });
+}
+
 void OtherUsersSessionsAndLeases(Script& script) {
   EnforceAccess(script);
   script.ActAs("alice");
@@ -431,6 +462,7 @@ std::vector<NamedLog> ScriptedLogs(std::uint32_t version) {
     std::optional<std::uint32_t> rule_since{};
   };
   const Scenario scenarios[] = {{"roles", RemovedAndMissingRoles},
+                                {"stale-roles", StaleRoleNames, 23},
                                 {"other-users", OtherUsersSessionsAndLeases},
                                 {"attached-keys", WritesOfAttachedKeys},
                                 {"repeated-writes", RepeatedWritesOfOneKey},

@@ -7,6 +7,7 @@
 #include "client/common/fnv.h"
 #include "client/proto/access_basis.h"
 #include "client/proto/limits.h"
+#include "storage/state/commands/features.h"
 #include "tests/property/model_record.h"
 
 namespace quorate::property {
@@ -117,6 +118,44 @@ std::vector<wire::KeyRange> GrantedRanges(const AccessModel& access, const std::
   return ranges;
 }
 
+template <typename Records>
+bool Sets(const Records& records, const std::string& name) {
+  return std::ranges::any_of(records, [&](const auto& record) { return record.name() == name; });
+}
+
+// A user may repeat the name of a missing role that it already has.
+bool RejectsMissingRole(const AccessModel& before, const wire::ChangeAccess& change,
+                        storage::Applied& answer) {
+  for (const wire::User& user : change.users()) {
+    for (const std::string& role : user.roles()) {
+      const bool repeats = before.users.contains(user.name()) &&
+                           std::ranges::count(before.users.at(user.name()).roles(), role) > 0;
+      if (repeats || before.roles.contains(role) || Sets(change.roles(), role)) continue;
+      wire::WriteResult result;
+      result.set_value(role);
+      answer.outcome = storage::Outcome::kMissingRole;
+      answer.result = result.SerializeAsString();
+      return true;
+    }
+  }
+  return false;
+}
+
+void DropRoleNames(const AccessModel& before, const wire::ChangeAccess& change,
+                   AccessModel& after) {
+  for (auto& [name, user] : after.users) {
+    const std::vector<std::string> roles(user.roles().begin(), user.roles().end());
+    user.clear_roles();
+    for (const std::string& role : roles) {
+      const bool removed = std::ranges::count(change.removed_roles(), role) > 0;
+      const bool created = !before.roles.contains(role) && after.roles.contains(role);
+      const bool stays =
+          Sets(change.users(), name) ? after.roles.contains(role) : !removed && !created;
+      if (stays) user.add_roles(role);
+    }
+  }
+}
+
 }  // namespace
 
 bool AccessModel::IsAdministrator(const std::string& user) const {
@@ -189,14 +228,17 @@ std::uint64_t AccessModel::BasisOf(const wire::ChangeAccess& change) const {
                                    {roles.begin(), roles.end()}));
 }
 
-void AccessModel::Change(const wire::ChangeAccess& change, bool accepts_basis,
+void AccessModel::Change(const wire::ChangeAccess& change, std::uint32_t feature_version,
                          storage::Applied& answer) {
+  const bool accepts_basis = feature_version >= storage::feature::kMixedWrites;
+  const bool roles_must_exist = feature_version >= storage::feature::kExistingRoles;
   const bool same_basis = accepts_basis && change.has_basis() && change.basis() == BasisOf(change);
   if (change.has_after() && change.after() != index && !same_basis) {
     answer.outcome = storage::Outcome::kCompareFailed;
     answer.have = index;
     return;
   }
+  if (roles_must_exist && RejectsMissingRole(*this, change, answer)) return;
   AccessModel next = *this;
   next.index = answer.index;
   if (change.has_enforced()) next.enforced = change.enforced();
@@ -211,6 +253,7 @@ void AccessModel::Change(const wire::ChangeAccess& change, bool accepts_basis,
   for (const wire::Role& role : change.roles()) next.roles[role.name()] = role;
   for (const std::string& name : change.removed_users()) next.users.erase(name);
   for (const std::string& name : change.removed_roles()) next.roles.erase(name);
+  if (roles_must_exist) DropRoleNames(*this, change, next);
   std::size_t bytes = 0;
   bool administered = false;
   for (const auto& [name, role] : next.roles) bytes += role.ByteSizeLong();

@@ -24,8 +24,9 @@ struct AccessModel {
   bool Permits(const wire::Command& command) const;
   // Only this uses the product's code, which defines the hash.
   std::uint64_t BasisOf(const wire::ChangeAccess& change) const;
-  // Executes the change, and sets `outcome` and `have` in `answer`.
-  void Change(const wire::ChangeAccess& change, bool accepts_basis, storage::Applied& answer);
+  // Executes the change, and sets `outcome`, `have` and `result` in `answer`.
+  void Change(const wire::ChangeAccess& change, std::uint32_t feature_version,
+              storage::Applied& answer);
 };
 
 }  // namespace quorate::property

@@ -476,7 +476,7 @@ void StateModel::ManageSessions(const wire::Command& command, Applied& answer) {
 }
 
 void StateModel::ChangeAccess(const wire::ChangeAccess& change, Applied& answer) {
-  access_.Change(change, feature_version_ >= storage::feature::kMixedWrites, answer);
+  access_.Change(change, feature_version_, answer);
   if (answer.outcome != Outcome::kDone || feature_version_ < kRevocationVersion) return;
   for (auto& [id, session] : sessions_) {
     for (const std::string& user : change.removed_users()) {

@@ -64,6 +64,13 @@ TEST(AccessMapping, ListsWhatCannotBeConverted) {
   EXPECT_EQ(ToNative(policy, "").problems.size(), 5U);  // the last is the missing administrator
 }
 
+TEST(AccessMapping, AMissingRoleIsLeftOut) {
+  const Conversion converted = ToNative({true, {{"a", "", {"gone", "r", "root"}}}, {{"r"}}}, "");
+  EXPECT_EQ(converted.change.users.at(0).roles, (std::vector<std::string>{"r", "root"}));
+  EXPECT_EQ(converted.warnings.size(), 1U);
+  EXPECT_TRUE(converted.problems.empty());
+}
+
 TEST(AccessMapping, OnlyAdministratorsBecomeRoot) {
   const AccessChange change{.users = {{"a", {"ops"}}, {"b", {"root"}}},
                             .roles = {{"ops", true}, {"root", false}}};

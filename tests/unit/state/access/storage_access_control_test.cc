@@ -208,5 +208,97 @@ TEST_F(AccessTest, EverythingIsAllowedUntilThePolicyIsEnforced) {
   EXPECT_TRUE(May("nobody", PutCommand("other", "1")));
 }
 
+using RoleNames = std::vector<std::string>;
+
+class RoleNameTest : public AccessTest {
+ protected:
+  // Before the rules begin, "shop" and "clerk" also get the missing role "old".
+  void SetUp() override {
+    AccessTest::SetUp();
+    SetFeatureVersion(feature::kExistingRoles - 1);
+    for (const char* user : {"shop", "clerk"}) {
+      ASSERT_EQ(Change([&](auto& change) { Assign(change, user, {"old", user}); }), Outcome::kDone);
+    }
+  }
+  static void Assign(wire::ChangeAccess& change, const std::string& name, const RoleNames& roles) {
+    wire::User& user = *change.add_users();
+    user.set_name(name);
+    user.mutable_roles()->Assign(roles.begin(), roles.end());
+  }
+  template <typename Fill>
+  Outcome Change(const Fill& fill) {
+    wire::Command command;
+    fill(*command.mutable_change_access());
+    return InNameOf("root", command);
+  }
+  // Reads the stored rows, and checks that they agree with the policy in memory.
+  RoleNames RolesOf(const std::string& user) {
+    const std::string in_memory = db_->access()->users.at(user).SerializeAsString();
+    Restart();
+    const wire::User stored = db_->access()->users.at(user);
+    EXPECT_EQ(stored.SerializeAsString(), in_memory);
+    return {stored.roles().begin(), stored.roles().end()};
+  }
+};
+
+TEST_F(RoleNameTest, EarlierEntriesLeaveTheNames) {
+  Change([](auto& change) { change.add_removed_roles("shop"); });
+  Change([](auto& change) { AddRole(change, "old", "payroll/", "w"); });
+  EXPECT_EQ(RolesOf("shop"), (RoleNames{"old", "shop"}));
+  EXPECT_TRUE(May("shop", PutCommand("payroll/a", "1")));
+}
+
+TEST_F(RoleNameTest, ARemovedRoleLeavesItsUsersAndNothingElseChanges) {
+  SetFeatureVersion(feature::kExistingRoles);
+  Change([](wire::ChangeAccess& change) {
+    Assign(change, "both", {"shop", "clerk", "shop"});
+    change.mutable_users(0)->set_has_secret(true);
+    change.mutable_users(0)->set_hash("hash");
+    change.mutable_users(0)->set_watches(7);
+  });
+  Change([](wire::ChangeAccess& change) {
+    Assign(change, "new", {"shop"});
+    change.add_removed_roles("shop");
+  });
+  EXPECT_EQ(RolesOf("both"), RoleNames{"clerk"});
+  EXPECT_EQ(RolesOf("new"), RoleNames{});
+  EXPECT_EQ(db_->access()->users.at("both").hash(), "hash");
+  EXPECT_EQ(db_->access()->users.at("both").watches(), 7U);
+  Change([](auto& change) { AddRole(change, "shop", "payroll/", "w"); });
+  EXPECT_FALSE(May("shop", PutCommand("payroll/a", "1")));
+}
+
+TEST_F(RoleNameTest, AMissingRoleRejectsTheWholeChange) {
+  SetFeatureVersion(feature::kExistingRoles);
+  wire::Command command = By("root", {});
+  command.mutable_change_access()->add_removed_roles("clerk");
+  Assign(*command.mutable_change_access(), "new", {"shop", "old"});
+  const Applied applied = Apply(command);
+  EXPECT_EQ(applied.outcome, Outcome::kMissingRole);
+  EXPECT_EQ(ResultOf(applied).value(), "old");
+  EXPECT_EQ(RolesOf("clerk"), (RoleNames{"old", "clerk"}));
+  EXPECT_FALSE(db_->access()->HasUser("new"));
+}
+
+TEST_F(RoleNameTest, ANewRoleHasOnlyTheUsersThatItsChangeSets) {
+  SetFeatureVersion(feature::kExistingRoles);
+  Change([](wire::ChangeAccess& change) {
+    AddRole(change, "old", "payroll/", "w");
+    AddRole(change, "shop", "other/", "w");
+    Assign(change, "clerk", {"old"});
+  });
+  EXPECT_EQ(RolesOf("shop"), RoleNames{"shop"});
+  EXPECT_FALSE(May("shop", PutCommand("payroll/a", "1")));
+  EXPECT_TRUE(May("clerk", PutCommand("payroll/a", "1")));
+}
+
+TEST_F(RoleNameTest, AUserWithAStaleNameCanBeWrittenBack) {
+  SetFeatureVersion(feature::kExistingRoles);
+  EXPECT_EQ(Change([](auto& change) { Assign(change, "shop", {"old", "shop"}); }), Outcome::kDone);
+  EXPECT_EQ(RolesOf("shop"), RoleNames{"shop"});
+  Change([](auto& change) { change.add_removed_roles("old"); });
+  EXPECT_EQ(RolesOf("clerk"), RoleNames{"clerk"});
+}
+
 }  // namespace
 }  // namespace quorate::storage::storage_access_control_test
