@@ -189,6 +189,7 @@ void Connection::Greet() {
   hello.set_cluster_id(settings_.cluster_id);
   hello.set_member_notices(true);
   hello.set_gateway(settings_.gateway);
+  hello.set_relies_on_access_control(settings_.relies_on_access_control);
   hello.set_client(settings_.client_name.substr(0, kMaxClientNameBytes));
   // A node that does not speak TLS gets no secret.
   if (stream_.confidential() && !probe()) {

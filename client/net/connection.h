@@ -87,6 +87,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     std::uint64_t cluster_id = 0;
     std::string client_name;
     bool gateway = false;
+    bool relies_on_access_control = false;
     SignIn sign_in;
     bool sign_in_without_tls = false;
     std::chrono::milliseconds dial_timeout{0};

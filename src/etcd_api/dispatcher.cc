@@ -37,6 +37,13 @@ bool IgnoresToken(std::string_view method) {
          method == "/etcdserverpb.Cluster/MemberList" || method.starts_with("/grpc.health.");
 }
 
+Status AccessControlOffStatus() {
+  return OwnError(Code::kFailedPrecondition,
+                  "access control is off, so this port serves only users of a client certificate. "
+                  "Create the users with `quorate`, and run `quorate access on` "
+                  "(docs/operations/access-control.md)");
+}
+
 Options PoolOptions(Options options) {
   options.name = "etcd";
   options.gateway = true;
@@ -139,6 +146,11 @@ bool Dispatcher::DeniesEveryone() const {
   return *has_users_ && !callers_.supports_users();
 }
 
+bool Dispatcher::AwaitsAccessControl(const SignIn& identity) const {
+  return node_.client_options.relies_on_access_control && !*has_users_ &&
+         identity.user == http_api::kAnonymousUser;
+}
+
 void Dispatcher::Identify(const Pending& pending) {
   if (pending.method->needs == Needs::kHistory) pending.exchange->keys = monitor_.keys();
   // After PERMISSION_DENIED, `etcdctl endpoint health` would report a healthy node.
@@ -166,6 +178,9 @@ void Dispatcher::StartMethod(const Pending& pending, const Callers::Identity& id
     return call->SetListener(RefuseWatches(exchange, identity.error()));
   }
   if (!identity) return call->Finish(identity.error());
+  // The nodes would deny the call too, but etcd's error for that does not show the reason.
+  const bool needs_user = method->needs != Needs::kNothing && !IgnoresToken(method->name);
+  if (needs_user && AwaitsAccessControl(*identity)) return call->Finish(AccessControlOffStatus());
   exchange->user = clients_->Get(*identity, call->request().remote_address);
   if (exchange->user == nullptr) return call->Finish(TooManyPasswordsStatus());
   if (!IgnoresToken(method->name)) {

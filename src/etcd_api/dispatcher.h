@@ -53,6 +53,9 @@ class Dispatcher {
   void CheckNode(const Pending& pending);
   // True if access control is on, but the members have no certificates.
   bool DeniesEveryone() const;
+  // True if the caller has no credentials, and this port is closed to it until access control is
+  // on.
+  bool AwaitsAccessControl(const SignIn& identity) const;
   void Identify(const Pending& pending);
   void StartMethod(const Pending& pending, const Callers::Identity& identity);
   void SweepStreams();

@@ -57,9 +57,8 @@ Validation<const char*> ValidateAccess(const HttpRequest& request, const AccessR
 
 SignIn CertificateCredentialsOf(const HttpRequest& request) {
   constexpr std::string_view kMember = "*";
-  constexpr std::string_view kAnonymous = "?";
   if (request.user == kMember) return {};  // acts as this node
-  return {.user = request.user.empty() ? std::string(kAnonymous) : request.user};
+  return {.user = request.user.empty() ? std::string(kAnonymousUser) : request.user};
 }
 
 bool HasBasicAuthorization(const HttpRequest& request) {

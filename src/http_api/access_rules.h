@@ -7,6 +7,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 
 #include "client/common/validation.h"
 #include "quorate/options.h"
@@ -14,6 +15,9 @@
 #include "src/http_api/message/message.h"
 
 namespace quorate::http_api {
+
+// The user name with which a gateway forwards a caller that has no credentials.
+inline constexpr std::string_view kAnonymousUser = "?";
 
 struct AccessRules {
   bool allow_remote = false;

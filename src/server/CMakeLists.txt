@@ -45,7 +45,7 @@ quorate_library(quorate_server
   clients/client_acceptor.cc clients/client_connection.cc clients/client_registry.cc clients/memory_reclaimer.cc
   clients/connection_log.cc
   config/command_line.cc config/descriptor_plan.cc config/dev_mode.cc config/etcd_hints.cc config/flags.cc config/memory_flags.cc
-  config/memory_limit.cc config/options.cc
+  config/exposure.cc config/memory_limit.cc config/options.cc
   http/handshake_queue.cc http/http_connection.cc http/http_router.cc http/http_server.cc http/overview_feed.cc
   http/connection_shares.cc http/reply_format.cc http/request_parser.cc
   http2/grpc_call.cc http2/grpc_format.cc http2/header_block.cc http2/http2_connection.cc http2/plain_request.cc
@@ -60,7 +60,7 @@ quorate_library(quorate_server
   metrics/raft_families.cc metrics/request_families.cc metrics/state_families.cc metrics/storage_families.cc
   metrics/heavy_hitters.cc metrics/memory_families.cc metrics/metrics_page.cc metrics/rejections.cc
   metrics/slow_request_detector.cc
-  net/connection.cc net/descriptor_shortage.cc net/exposure.cc net/handshake_order.cc net/listener.cc net/loop.cc
+  net/connection.cc net/descriptor_shortage.cc net/handshake_order.cc net/listener.cc net/loop.cc
   net/own_socket.cc net/socket_stats.cc net/transport_security.cc
   peer/handshake.cc peer/message_validation.cc peer/peer_inbound.cc peer/peer_lane.cc peer/peer_prober.cc
   peer/admission.cc peer/etcd_urls.cc peer/link_watchdog.cc peer/peer_transport.cc peer/recorded_address.cc

@@ -311,9 +311,9 @@ class Certificates(unittest.TestCase):
 
         self.node.etcd_port = None
         self.add_flags("--etcd-addr", f"0.0.0.0:{free_ports(1)[0]}")
-        self.assertIn("admits anyone without --etcd-tls-authority", refusal())
+        self.assertIn("must demand a certificate of --etcd-tls-authority", refusal())
         self.add_flags("--etcd-tls-authority", self.certs / "ca.crt")
-        self.assertIn("insecure cluster", refusal("--tls-clients", "any"))
+        self.assertIn("insecure settings", refusal("--tls-clients", "any"))
         self.assertIn("protect only the etcd port", refusal("--peer-addr", f"0.0.0.0:{self.node.peer_port}"))
         self.node.environment["QUORATE_INSECURE"] = "false"
         self.start()

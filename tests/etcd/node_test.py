@@ -106,7 +106,7 @@ class Flags(unittest.TestCase):
         cluster = Cluster(1, flags=("--etcd-addr", f"0.0.0.0:{port}"))
         self.addCleanup(cluster.stop)
         done = subprocess.run(cluster[1].command("--bootstrap"), capture_output=True, text=True, timeout=60)
-        self.assertIn("cannot bootstrap an insecure cluster", done.stderr)
+        self.assertIn("insecure settings", done.stderr)
         cluster[1].flags.append("--insecure")
         cluster.__enter__().wait_ready()
         status = cluster[1].status()

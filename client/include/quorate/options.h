@@ -166,6 +166,9 @@ struct Options {
   // A slow read that is not pinned also asks another node, and the first answer counts. Switch this
   // off to save traffic between zones. A read may then wait for a sick node until its deadline.
   bool race_reads = true;
+  // Reserved for a node's HTTP and etcd ports: while access control is off, the nodes deny the
+  // callers that have no certificate.
+  bool relies_on_access_control = false;
 
   Options& Endpoints(std::vector<std::string> value) { return endpoints = std::move(value), *this; }
   Options& ClusterId(std::uint64_t value) { return cluster_id = value, *this; }

@@ -1,6 +1,6 @@
 // Authorizes requests and enforces per-user limits, based on the users and roles in the replicated
 // state (storage/state/access/access_control.h). Until access control is enforced, every client
-// may do everything.
+// may do everything, except that one with Client::needs_access_control may do nothing.
 #pragma once
 
 #include <memory>
@@ -41,10 +41,13 @@ class Authorizer {
 
   // Returns null if access control is not enforced.
   std::shared_ptr<const storage::AccessPolicy> enforced_access() const;
+  // The policy that decides this client's requests, or null if it may do everything. While access
+  // control is off, a client that needs it gets a policy without users.
+  std::shared_ptr<const storage::AccessPolicy> AccessFor(const Client& client) const;
 
   // Checks the permission for this type of request, and counts the request against the user's
   // limits. The caller still has to check the permissions for its keys. `access` is the result of
-  // enforced_access(). The errors are DENIED, OVERLOADED and NOT_CAUGHT_UP.
+  // AccessFor(). The errors are DENIED, OVERLOADED and NOT_CAUGHT_UP.
   Validation<wire::Error> Authorize(const Request& request, const storage::AccessPolicy* access);
   // Repeats the permission check, without the limits, for a request that has waited and is about to
   // take effect.

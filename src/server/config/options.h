@@ -4,6 +4,7 @@
 //   options.h        this file: the configuration, whose initial values are the flags' defaults
 //   command_line.h   binds each flag to its option, and reads their three sources
 //   flags.h          the checks across flags, and the options that follow from others
+//   exposure.h       the rule that keeps the ports closed to other machines
 //   dev_mode.h       the defaults of --dev
 //   etcd_hints.h     names the equivalents of etcd's flags and variables
 //   memory_flags.h   divides --memory, whose default follows from memory_limit.h
@@ -84,7 +85,7 @@ struct ServerOptions {
   storage::TableDescriptors::Limits table_descriptors;
   EtcdOptions etcd;
   TlsOptions tls;
-  bool insecure = false;  // allows bootstrapping an open cluster that other machines can reach
+  bool insecure = false;  // allows ports that are open to other machines: see exposure.h
 
   spdlog::level::level_enum log_level = spdlog::level::info;
   LogFormat log_format = LogFormat::kText;

@@ -6,6 +6,8 @@
 #include <set>
 #include <utility>
 
+#include "base/json_text.h"
+#include "src/format/status.h"
 #include "src/http_api/host_names.h"
 #include "src/http_api/parsing/preconditions.h"
 #include "src/node/replica.h"
@@ -58,6 +60,7 @@ Options ClusterOptionsOf(const HttpRouter::Deps& deps) {
   options.endpoints = {ApiEndpoint(deps.options, deps.client_endpoint)};
   options.tls = ApiClientTls(deps.security);
   options.sign_in_without_tls = deps.options.tls.trusts_network;
+  options.relies_on_access_control = deps.relies_on_access_control;
   options.routes = deps.options.http_api_routes;
   options.member_address = [table = deps.forwarding](std::uint64_t id) { return table->Find(id); };
   return options;
@@ -103,11 +106,22 @@ std::optional<HttpReply> PageFileReply(std::string_view path) {
                   {"X-Content-Type-Options", "nosniff"}}};
 }
 
-// True for the console and for the documents that reveal keys and the clients that use them.
-// Probes, metrics and /status show neither, and supervisors request them under any host name.
-bool ShowsKeysOrLogs(std::string_view path) {
-  return path == "/" || path.starts_with(kPageFolder) || OverviewSeconds(path) != 0 ||
-         (path != "/status" && Monitor::IsDocument(path));
+// These paths show no keys, values or client names. They serve any address and any host name.
+bool IsPublicPath(std::string_view path) {
+  return path == "/metrics" || path == "/healthz" || path == "/readyz" || path == "/status";
+}
+
+// All other paths need a viewer: a caller whose address and host name /v1/ accepts. The origin is
+// not checked, so that other sites can link to the console.
+Validation<const char*> ValidateViewer(const HttpRequest& request,
+                                       const http_api::AccessRules& rules) {
+  if (!http_api::IsAllowedAddress(request.remote_address, rules)) {
+    return tl::make_unexpected(
+        "other machines get only /metrics, /healthz, /readyz and /status. For the console and the "
+        "node documents, use a loopback address such as 127.0.0.1, or start the node with "
+        "--http-api");
+  }
+  return http_api::ValidateHostHeader(request, rules);
 }
 
 // `reply` calls `done`, or passes it on, as its last step.
@@ -151,10 +165,9 @@ void HttpRouter::Route(const HttpRequest& request, HttpReplyCallback respond) {
   if (HttpApi::Owns(request.path())) return api_.Handle(request, std::move(respond));
   if (request.method != "GET" && request.method != "HEAD") return respond(OnlyGetAndHeadReply());
   if (*api_.access_rules().has_users) ChargeToViewer(request);
-  if (ShowsKeysOrLogs(request.path())) {
-    if (const auto valid = http_api::ValidateHostHeader(request, api_.access_rules()); !valid) {
-      return respond({.status = 403, .body = std::string(valid.error()) + "\n"});
-    }
+  const auto viewer = ValidateViewer(request, api_.access_rules());
+  if (!viewer && !IsPublicPath(request.path())) {
+    return respond({.status = 403, .body = std::string(viewer.error()) + "\n"});
   }
   auto parsed = http_api::ParsePreconditions(request);
   if (!parsed) return respond({.status = 400, .body = parsed.error() + "\n"});
@@ -163,20 +176,20 @@ void HttpRouter::Route(const HttpRequest& request, HttpReplyCallback respond) {
     if (page.status != 200) return respond(std::move(page));
     respond(http_api::EvaluateForRead(preconditions, std::nullopt).value_or(std::move(page)));
   };
-  auto render = request.path() == "/metrics" ? MetricsRenderer(request) : PageRenderer(request);
+  auto render = request.path() == "/metrics" ? MetricsRenderer(request)
+                                             : PageRenderer(request, viewer.has_value());
   http_api::SendDocument(http_io_, request, std::move(render), std::move(finish), &load_);
 }
 
-http_api::RenderDocument HttpRouter::PageRenderer(const HttpRequest& request) {
-  const bool allowed = http_api::IsAllowedAddress(request.remote_address, api_.access_rules());
+http_api::RenderDocument HttpRouter::PageRenderer(const HttpRequest& request, bool is_viewer) {
   return [this, path = std::string(request.path()), user = request.user,
-          allowed](HttpReplyCallback done) {
+          is_viewer](HttpReplyCallback done) {
     if (auto file = PageFileReply(path)) return done(*std::move(file));
-    boost::asio::post(loop_io_, [this, path, user, allowed, done = std::move(done)] {
+    boost::asio::post(loop_io_, [this, path, user, is_viewer, done = std::move(done)] {
       const std::size_t seconds = OverviewSeconds(path);
       ReplyOrFail(done, [&] {
-        if (seconds != 0 && node_) return FeedFor(user, allowed).Serve(seconds, done);
-        done(ServePage(path, user));
+        if (seconds != 0 && node_) return FeedFor(user).Serve(seconds, done);
+        done(ServePage(path, user, is_viewer));
       });
     });
   };
@@ -203,17 +216,16 @@ void HttpRouter::RenderMetrics(HttpReplyCallback done) {
   });
 }
 
-// Other members may keep their ports private. Their keys therefore go only to callers that could
-// also use /v1/, and to authenticated administrators. The feed of an administrator connects as that
-// user, so that each member checks the permission: this node may have missed its revocation.
-OverviewFeed& HttpRouter::FeedFor(const std::string& user, bool allowed_address) {
+// The feed of an administrator connects as that user, so that each member checks the permission:
+// this node may have missed its revocation.
+OverviewFeed& HttpRouter::FeedFor(const std::string& user) {
   using http_api::Visibility;
   Visibility visibility = Visibility::kStatus;
   Options options = api_.client_options();
   if (node_ && ValidateAdmin(user)) {
     const auto access = node_->replica.state().access();
     const bool authenticated = access != nullptr && access->enforced;
-    visibility = allowed_address || authenticated ? Visibility::kAll : Visibility::kWithoutNames;
+    visibility = Visibility::kAll;
     if (authenticated && user != storage::AccessPolicy::kPeerUser) options.sign_in.user = user;
   }
   std::erase_if(feeds_, [](const auto& feed) { return feed.second.IsIdle(); });
@@ -224,10 +236,12 @@ HttpReply HttpRouter::NotServingYet() const {
   return {.status = 503, .body = "not serving yet: " + progress_.Describe() + "\n"};
 }
 
-HttpReply HttpRouter::ServePage(std::string_view path, const std::string& user) const {
+HttpReply HttpRouter::ServePage(std::string_view path, const std::string& user,
+                                bool is_viewer) const {
   if (!node_) return path == "/healthz" ? HttpReply{.body = "ok\n"} : NotServingYet();
   if (path == "/healthz") return ServeHealth();
   if (path == "/readyz") return ServeReadiness();
+  if (path == "/status") return ServeStatus(is_viewer);
   return ServeDocument(path, user);
 }
 
@@ -246,10 +260,17 @@ HttpReply HttpRouter::ServeReadiness() const {
   return {.status = 503, .body = status.not_ready_reason() + "\n"};
 }
 
-HttpReply HttpRouter::ServeDocument(std::string_view path, const std::string& user) const {
-  if (path != "/status") {
-    if (auto admin = ValidateAdmin(user); !admin) return std::move(admin.error());
+// The history prefix is a part of key names.
+HttpReply HttpRouter::ServeStatus(bool is_viewer) const {
+  auto status = HttpStatusJson(node_->monitor.Status());
+  if (!is_viewer && status.contains("history")) {
+    for (const char* field : {"prefix", "prefix_base64"}) status["history"].erase(field);
   }
+  return {200, "application/json", JsonText(status) + "\n"};
+}
+
+HttpReply HttpRouter::ServeDocument(std::string_view path, const std::string& user) const {
+  if (auto admin = ValidateAdmin(user); !admin) return std::move(admin.error());
   if (auto document = node_->monitor.Document(path)) {
     return {200, "application/json", *std::move(document)};
   }
@@ -258,7 +279,7 @@ HttpReply HttpRouter::ServeDocument(std::string_view path, const std::string& us
                               Monitor::kDocuments)};
 }
 
-// Every user passes while access control is off.
+// While access control is off, every caller passes that the port admits.
 Validation<HttpReply> HttpRouter::ValidateAdmin(const std::string& user) const {
   const auto access = node_->replica.state().access();
   if (node_->service.HasStalePermissions(user)) {
@@ -267,7 +288,8 @@ Validation<HttpReply> HttpRouter::ValidateAdmin(const std::string& user) const {
                   .body = "this node cannot confirm your permissions until it has caught up with "
                           "the cluster. Retry, or use a member certificate\n"});
   }
-  if (access != nullptr && access->enforced && !access->IsAdmin(user)) {
+  const bool lacks_certificate = user.empty() && client_options().relies_on_access_control;
+  if (lacks_certificate || (access != nullptr && access->enforced && !access->IsAdmin(user))) {
     return tl::make_unexpected(HttpReply{
         .status = 403, .body = "this path requires an administrator or member certificate\n"});
   }

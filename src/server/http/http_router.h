@@ -1,5 +1,5 @@
 // Maps each HTTP path to its handler: the /v1/ API, health probes, metrics, JSON documents and the
-// console.
+// console. A caller whose address /v1/ rejects gets only the probes, the metrics and the status.
 #pragma once
 
 #include <boost/asio/io_context.hpp>
@@ -44,6 +44,7 @@ class HttpRouter {
     // The bound address of this node's client port.
     boost::asio::ip::tcp::endpoint client_endpoint;
     std::shared_ptr<const ForwardingTable> forwarding;
+    bool relies_on_access_control = false;  // see config/exposure.h
   };
   // The components that exist only after recovery. They must outlive the router.
   struct Node {
@@ -70,15 +71,16 @@ class HttpRouter {
 
  private:
   // These run on the HTTP thread.
-  http_api::RenderDocument PageRenderer(const HttpRequest& request);
+  http_api::RenderDocument PageRenderer(const HttpRequest& request, bool is_viewer);
   http_api::RenderDocument MetricsRenderer(const HttpRequest& request);
   void RenderMetrics(HttpReplyCallback done);
   // These run on the event loop thread.
-  HttpReply ServePage(std::string_view path, const std::string& user) const;
+  HttpReply ServePage(std::string_view path, const std::string& user, bool is_viewer) const;
   HttpReply NotServingYet() const;
-  OverviewFeed& FeedFor(const std::string& user, bool allowed_address);
+  OverviewFeed& FeedFor(const std::string& user);
   HttpReply ServeHealth() const;
   HttpReply ServeReadiness() const;
+  HttpReply ServeStatus(bool is_viewer) const;
   HttpReply ServeDocument(std::string_view path, const std::string& user) const;
   Validation<HttpReply> ValidateAdmin(const std::string& user) const;
 

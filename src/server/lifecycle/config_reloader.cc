@@ -5,6 +5,7 @@
 #include <set>
 #include <string_view>
 
+#include "src/server/config/exposure.h"
 #include "src/server/leader_transfer/preferred_leader_monitor.h"
 #include "src/server/leader_transfer/slow_leader_monitor.h"
 #include "src/server/lifecycle/certificate_watcher.h"
@@ -43,10 +44,17 @@ void ConfigReloader::ReloadOptions() {
   deps_.loop.RunOn(
       WorkerQueue::kRead, [this, reloaded] { *reloaded = deps_.options.reload(); },
       [this, reloaded] {
-        if (*reloaded) return Apply(**reloaded);
+        const auto valid = ValidateReloaded(*reloaded);
+        if (valid) return Apply(**reloaded);
         deps_.log.Error("SIGHUP: invalid configuration, keeping the current settings",
-                        {{"reason", reloaded->error().message}});
+                        {{"reason", valid.error()}});
       });
+}
+
+Validation<> ConfigReloader::ValidateReloaded(
+    const storage::Result<ServerOptions>& reloaded) const {
+  if (!reloaded) return tl::make_unexpected(reloaded.error().message);
+  return deps_.exposure.After(*reloaded).Validate();
 }
 
 // Logs every difference, and updates settings_ for the reloadable flags.

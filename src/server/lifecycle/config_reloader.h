@@ -9,6 +9,7 @@
 namespace quorate::server {
 
 class CertificateWatcher;
+class Exposure;
 class Loop;
 class PreferredLeaderMonitor;
 class SlowLeaderMonitor;
@@ -19,6 +20,7 @@ class ConfigReloader {
  public:
   struct Deps {
     const ServerOptions& options;  // the options at startup
+    const Exposure& exposure;
     Loop& loop;
     Logger& log;
     CertificateWatcher& certificates;
@@ -30,8 +32,8 @@ class ConfigReloader {
   explicit ConfigReloader(const Deps& deps) : deps_(deps), settings_(deps.options.settings) {}
 
   // Reopens the log file, reloads the TLS files, and applies the settings that can change at run
-  // time. Other changed settings are logged and need a restart. An invalid configuration is logged
-  // and leaves all settings unchanged.
+  // time. Other changed settings are logged and need a restart. A configuration that is invalid,
+  // or would open a port at the next start, is logged and leaves all settings unchanged.
   void Reload();
 
   // The values in effect, by flag name.
@@ -40,6 +42,7 @@ class ConfigReloader {
  private:
   void ReopenLogFile();
   void ReloadOptions();
+  Validation<> ValidateReloaded(const storage::Result<ServerOptions>& reloaded) const;
   void RecordChanges(const std::map<std::string, std::string>& reloaded);
   void Apply(const ServerOptions& reloaded);
 

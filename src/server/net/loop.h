@@ -5,7 +5,6 @@
 //   connection.h          a connection that carries frames
 //   handshake_order.h     which TLS handshake goes next
 //   transport_security.h  TLS on the node's ports
-//   exposure.h            whether the ports are open to unauthenticated access
 //   blocking_dial.h       outgoing connections during startup
 //
 // The thread on which everything but blocking work runs, in passes:

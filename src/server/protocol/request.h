@@ -79,8 +79,9 @@ class Client {
   std::string user;     // the authenticated user, or empty if anonymous
   // The user's password hash at the time of authentication. Empty if no password was used.
   std::string password_hash;
-  bool via_member = false;  // a member's HTTP gateway acts for the user
-  bool is_gateway = false;  // it carries the requests of unrelated callers
+  bool via_member = false;            // a member's HTTP gateway acts for the user
+  bool is_gateway = false;            // it carries the requests of unrelated callers
+  bool needs_access_control = false;  // its requests are denied while access control is off
   bool wants_member_notices = false;
   std::size_t watches = 0;  // held for this client
   std::size_t watch_bytes = 0;

@@ -170,7 +170,7 @@ void ReadExecutor::ChargeQuota(const Client& client, std::size_t paid, Lookup& l
 }
 
 bool ReadExecutor::AuthorizeKeys(const Request& request, const Lookup& lookup) {
-  const auto access = deps_.authorizer.enforced_access();
+  const auto access = deps_.authorizer.AccessFor(*request.client);
   if (access == nullptr) return true;
   const Client& client = *request.client;
   if (!Authorizer::HasOutdatedPassword(client, *access) && lookup.IsAllowed(*access, client.user)) {

@@ -72,7 +72,7 @@ bool RequestTracker::Admit(Request& request, const wire::RequestHeader& header) 
     rejected_since_poll_ = true;
     return reject(ShuttingDown());
   }
-  const auto access = authorizer_.enforced_access();
+  const auto access = authorizer_.AccessFor(*request.client);
   if (auto authorized = authorizer_.Authorize(request, access.get()); !authorized) {
     const bool needs_leader = request.type == wire::FrameType::kWrite || request.changes_cluster;
     if (authorized.error().code() == wire::NOT_CAUGHT_UP && needs_leader &&
@@ -120,7 +120,7 @@ void RequestTracker::Deny(const Request& request, const storage::AccessPolicy& a
   }
   const auto charge = std::make_shared<memory::Charge>(ChargeFor(request));
   catch_up_.Then([this, request, charge, index = access.index](bool caught_up) {
-    const auto current = authorizer_.enforced_access();
+    const auto current = authorizer_.AccessFor(*request.client);
     const bool confirmed = caught_up && current != nullptr && current->index == index;
     responder_.Reject(request, confirmed ? Authorizer::DeniedError(request, *current)
                                          : authorizer_.StalePermissionsError());

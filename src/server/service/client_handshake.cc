@@ -6,6 +6,7 @@
 #include "client/proto/receipt.h"
 #include "src/server/auth/authenticator.h"
 #include "src/server/auth/authorizer.h"
+#include "src/server/auth/certificate_authentication.h"
 #include "src/server/clients/client_registry.h"
 #include "src/server/clients/connection_log.h"
 #include "src/server/metrics/metrics.h"
@@ -15,6 +16,18 @@
 #include "src/server/service/hello_handler.h"
 
 namespace quorate::server {
+namespace {
+
+// A member's HTTP or etcd port decides for its own callers, at whichever node serves them.
+bool NeedsAccessControl(const tls::Stream& stream, const wire::HelloRequest& hello,
+                        bool port_relies_on_it) {
+  if (port_relies_on_it && stream.secure() && !stream.peer_certificate()) return true;
+  return hello.relies_on_access_control() &&
+         (hello.user() == kAnonymousViaMember || !hello.secret().empty() ||
+          !hello.token_key().empty());
+}
+
+}  // namespace
 
 void ClientHandshake::OnHello(ClientConnection& client, const wire::Frame& frame) {
   wire::HelloRequest hello;
@@ -30,6 +43,7 @@ void ClientHandshake::OnHello(ClientConnection& client, const wire::Frame& frame
     SendHelloReply(reply, frame.request_id, *client.connection);
     return deps_.clients.Remove(client);
   }
+  client.needs_access_control = NeedsAccessControl(stream, hello, deps_.relies_on_access_control);
   client.wants_receipts = (frame.flags & wire::kFlagReceipts) != 0;
   deps_.authenticator.Authenticate(client.shared_from_this(), hello,
                                    [this, &client, reply = std::move(reply), id = frame.request_id](

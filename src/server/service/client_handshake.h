@@ -31,6 +31,7 @@ class ClientHandshake {
     Authenticator& authenticator;
     Authorizer& authorizer;
     ClientRegistry& clients;
+    bool relies_on_access_control = false;  // as in Service::Deps
   };
   explicit ClientHandshake(const Deps& deps) : deps_(deps) {}
 

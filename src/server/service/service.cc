@@ -81,7 +81,8 @@ Service::Service(Deps deps, const ServiceLimits& limits, memory::Pools pools)
       reclaimer_(std::make_unique<MemoryReclaimer>(*pools_.clients, *clients_)),
       handshake_(std::make_unique<ClientHandshake>(ClientHandshake::Deps{
           deps_.log, *warnings_, deps_.metrics, deps_.security, components_->hello,
-          components_->authenticator, components_->authorizer, *clients_})),
+          components_->authenticator, components_->authorizer, *clients_,
+          deps_.relies_on_access_control})),
       dispatcher_(std::make_unique<RequestDispatcher>(*components_, limits_)),
       acceptor_(std::make_unique<ClientAcceptor>(ClientAcceptor::Deps{
           deps_.loop, *warnings_, deps_.metrics, limits_, deps_.security, pools_, *clients_,

@@ -95,6 +95,7 @@ class Service {
     std::string_view document_names;  // the names that `document` accepts, for error messages
     // The voters that could take over from this node, with the best first.
     std::function<std::vector<raft::NodeId>()> successors;
+    bool relies_on_access_control = false;  // of the client port: see config/exposure.h
   };
 
   Service(Deps deps, const ServiceLimits& limits, memory::Pools pools);

@@ -43,7 +43,7 @@ class SessionLookup final : public Lookup {
   void DropResult() override { page_ = {}; }
 
   void Reply(const Request& request, const Read& /*read*/, ReadExecutor& reads) override {
-    const auto access = deps_.authorizer.enforced_access();
+    const auto access = deps_.authorizer.AccessFor(*request.client);
     const std::string& user = request.client->user;
     const bool sees_all = access == nullptr || access->IsAdmin(user);
     const raft::Time now = BootTime();

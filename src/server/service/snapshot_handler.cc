@@ -89,7 +89,7 @@ std::string SnapshotHandler::DescribeLag() const {
 }
 
 bool SnapshotHandler::IsLimited(const Request& request) const {
-  const auto access = deps_.authorizer.enforced_access();
+  const auto access = deps_.authorizer.AccessFor(*request.client);
   return access != nullptr && !access->IsAdmin(request.client->user);
 }
 

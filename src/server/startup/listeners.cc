@@ -1,6 +1,5 @@
 #include "src/server/startup/listeners.h"
 
-#include <algorithm>
 #include <string>
 #include <utility>
 
@@ -27,10 +26,15 @@ void WarnIfNameIsLoopback(const HostPort& address, const std::string& flag,
                        ", or correct the name in /etc/hosts"}});
 }
 
+const Listener& ListenerOf(const Listeners& listeners, Exposure::Port port) {
+  if (port == Exposure::Port::kPeers) return *listeners.peer;
+  if (port == Exposure::Port::kClients) return *listeners.client;
+  return port == Exposure::Port::kHttp ? *listeners.http : *listeners.etcd;
+}
+
 }  // namespace
 
 storage::Result<Listeners> BindListeners(const ServerOptions& options,
-                                         const TransportSecurity& security,
                                          boost::asio::io_context& loop_io,
                                          boost::asio::io_context& http_io,
                                          boost::asio::io_context* etcd_io, const Logger& log) {
@@ -53,14 +57,12 @@ storage::Result<Listeners> BindListeners(const ServerOptions& options,
   listeners.client->SetDescriptorLimit(options.client_descriptors);
   listeners.http->SetDescriptorLimit(options.http_descriptors);
   if (listeners.etcd) listeners.etcd->SetDescriptorLimit(options.client_descriptors);
-  const auto reachable = [](const auto& listener) {
-    return listener != nullptr && !listener->IsLoopbackOnly();
-  };
-  const bool to_clients =
-      reachable(listeners.client) || (options.http_api && reachable(listeners.http));
-  listeners.exposure =
-      std::max(ExposureOf(security.options(), reachable(listeners.peer), to_clients),
-               ExposureOf(options.etcd_port_tls(), /*to_peers=*/false, reachable(listeners.etcd)));
+  listeners.exposure = Exposure(options, [&](Exposure::Port port, const HostPort& /*address*/) {
+    return !ListenerOf(listeners, port).IsLoopbackOnly();
+  });
+  if (const auto valid = listeners.exposure.Validate(); !valid) {
+    return storage::Fail(storage::ErrorCode::kInvalid, valid.error());
+  }
   log.Info("listening", {{"peers", listeners.peer->DescribeBound()},
                          {"clients", listeners.client->DescribeBound()},
                          {"http", listeners.http->DescribeBound()}});

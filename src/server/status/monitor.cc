@@ -101,7 +101,7 @@ std::string Monitor::ForwardingFailure() const {
 
 wire::NodeStatus Monitor::Status() const {
   const auto access = deps_.replica.state().access();
-  const bool open = IsOpenToAll(deps_.exposure, access.get());
+  const bool open = deps_.exposure.IsOpenToAll(access.get());
   wire::NodeStatus status =
       BuildStatus({deps_.replica, deps_.transport, deps_.service, deps_.preferred_leader,
                    deps_.etcd_urls, deps_.started, open, ForwardingFailure(),
@@ -143,13 +143,6 @@ std::string Monitor::EtcdMetricsPage() const {
   const bool silent = BootTime() - core.leader_heard() > 2 * core.options().election;
   if (silent && core.role() != raft::Role::kLeader) status.clear_leader();
   return FormatEtcdMetrics(deps_.metrics, status, deps_.transport.prober());
-}
-
-bool Monitor::IsDocument(std::string_view name) {
-  if (name.starts_with('/')) name.remove_prefix(1);
-  const std::string kind = "/" + std::string(name.substr(0, name.find('/')));
-  return kDocuments.find(kind + " ") != std::string_view::npos ||
-         kDocuments.find(kind + "/") != std::string_view::npos;
 }
 
 std::optional<std::string> Monitor::Document(std::string_view name,

@@ -21,8 +21,8 @@
 
 #include "client/proto/wire.pb.h"
 #include "raft/types.h"
+#include "src/server/config/exposure.h"
 #include "src/server/net/descriptor_shortage.h"
-#include "src/server/net/exposure.h"
 #include "src/server/status/key_count_worker.h"
 #include "src/server/status/stats_history.h"
 
@@ -57,7 +57,7 @@ class Monitor {
     const LogBatchHistory& log_batches;
     const std::map<std::string, std::string>& settings;  // values in effect, by flag name
     raft::Time started{0};
-    Exposure exposure = Exposure::kClosed;
+    Exposure exposure{};
     const RestartLog* restart_log = nullptr;
     const http_api::ForwardingProbe* forwarding = nullptr;  // null if neither gateway is on
     std::vector<const TransportSecurity*> securities{};     // the members' own comes first
@@ -77,8 +77,6 @@ class Monitor {
   static constexpr std::string_view kDocuments =
       "/status /history /history/SECONDS /requests /requests/ID /entries/INDEX /settings /log "
       "/global /verify/INDEX";
-  // True if Document() may have a result for `name`, judging by its first segment.
-  static bool IsDocument(std::string_view name);
 
   // Called once a second. `loop_delay` is how late the call is.
   void Sweep(raft::Duration loop_delay, const LoopStalls& stalls);

@@ -81,7 +81,7 @@ class Addresses(unittest.TestCase):
         self.publish("own", "127.0.0.1", "192.0.2.2")
         node, _ = self.listening_on("own")
         done = subprocess.run(node.command("--bootstrap"), capture_output=True, timeout=30, check=False)
-        self.assertIn(b"cannot bootstrap an insecure cluster", done.stderr)
+        self.assertIn(b"insecure settings", done.stderr)
 
     def test_an_address_that_may_still_appear_or_become_free_is_retried(self):
         for addresses in ((), ("192.0.2.1",), ("192.0.2.1", "fe80::1"), ("127.0.0.1", "127.0.0.2")):

@@ -49,7 +49,7 @@ class Refusals(unittest.TestCase):
                 self.refuses(FAILED, "Read-only file system.*ReadWritePaths=.*deployment.md",
                              [*read_only, *self.node.command("--bootstrap")])
 
-    def test_a_new_cluster_is_open_to_others_only_on_purpose(self):
+    def test_a_node_is_open_to_others_only_on_purpose(self):
         everywhere = ["--peer-addr", f"0.0.0.0:{self.node.peer_port}"]
         self.node.flags = everywhere
         self.refuses(FAILED, "quorate certs create.*--insecure", self.node.command("--bootstrap"))
@@ -57,7 +57,9 @@ class Refusals(unittest.TestCase):
         self.node.start(bootstrap=True)
         wait_until(self.node.status, 10, self.node.log_tail)
         self.node.kill()
-        self.node.flags = everywhere  # what is there already goes on
+        self.node.flags = everywhere
+        self.refuses(FAILED, "`insecure = true`", self.node.command())
+        self.node.flags = [*everywhere, "--insecure"]
         self.node.start()
         self.assertTrue(wait_until(self.node.status, 10, self.node.log_tail)["open_to_all"])
         wait_until(lambda: "can read and write all keys" in self.node.log_text(), 10, self.node.log_tail)

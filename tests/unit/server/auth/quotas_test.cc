@@ -1,4 +1,4 @@
-// Per-user quotas and fair shares, and the configurations that leave a node open to any client.
+// Per-user quotas and fair shares.
 #include "src/server/auth/quotas.h"
 
 #include <gtest/gtest.h>
@@ -6,9 +6,6 @@
 #include <vector>
 
 #include "src/server/auth/fair_share.h"
-#include "src/server/net/exposure.h"
-#include "src/server/net/transport_security.h"
-#include "storage/state/access/access_control.h"
 
 namespace quorate::server::quotas_test {
 namespace {
@@ -106,28 +103,6 @@ TEST_F(FairShareTest, AnIdleUserNeedsNoShare) {
   EXPECT_TRUE(shares_.Admit("shop", kNow));
   EXPECT_EQ(Flood("batch", 2 * kWholeQueue, kNow + seconds(1)), kWholeQueue);
   EXPECT_EQ(Flood("batch", kWholeQueue, kNow + seconds(2)), kWholeQueue);
-}
-
-TEST(Exposure, CertificatesThatNobodyNeedsKeepNobodyOut) {
-  TlsOptions tls;
-  EXPECT_EQ(ExposureOf(tls, false, false), Exposure::kClosed);
-  EXPECT_EQ(ExposureOf(tls, true, false), Exposure::kOpen);
-  tls.files.ca = "authority.crt";
-  EXPECT_EQ(ExposureOf(tls, true, true), Exposure::kClosed);
-  tls.require_client_certificate = false;
-  EXPECT_EQ(ExposureOf(tls, true, false), Exposure::kClosed);
-  EXPECT_EQ(ExposureOf(tls, true, true), Exposure::kOpenWithoutUsers);
-  tls.allow_plaintext = true;
-  EXPECT_EQ(ExposureOf(tls, true, false), Exposure::kOpen);
-}
-
-TEST(Exposure, UsersCloseItOnlyWhereAllSpeakTls) {
-  storage::AccessPolicy access;
-  EXPECT_TRUE(IsOpenToAll(Exposure::kOpenWithoutUsers, nullptr));
-  EXPECT_TRUE(IsOpenToAll(Exposure::kOpenWithoutUsers, &access));
-  access.enforced = true;
-  EXPECT_FALSE(IsOpenToAll(Exposure::kOpenWithoutUsers, &access));
-  EXPECT_TRUE(IsOpenToAll(Exposure::kOpen, &access));
 }
 
 }  // namespace
