@@ -65,6 +65,7 @@ EXCUSED = {
         "Options.cluster_id Options.is_cluster"
     ),
     "Only a development server accepts it": "Options.sign_in_without_tls",
+    "It matters only to a member's ports that wait for access control": "Options.relies_on_access_control",
     "It belongs to administrative calls, which the harness makes through the CLI": (
         "CallOptions.node CallOptions.behind_is_fine CallOptions.force HistoryOptions"
     ),
