@@ -4,7 +4,6 @@
 #include <boost/asio/use_future.hpp>
 #include <future>
 #include <iterator>
-#include <random>
 #include <utility>
 
 #include "client/types/errors.h"
@@ -91,46 +90,10 @@ bool PrependSamples(Json& older, Json& newer) {
   return true;
 }
 
-// The rules add up the load of equal names, so these need equal pseudonyms.
-std::string Pseudonym(const std::string& name, const std::string& salt) {
-  if (name.empty()) return name;
-  return "(hidden-" + std::to_string(std::hash<std::string>()(salt + name) % 100'000) + ")";
-}
-
-void HideSampleNames(Json& history, const std::string& salt) {
-  for (Json& certificate : history["client_certificates"]) {
-    for (const char* field : {"name", "serial", "from"}) {
-      certificate[field] = Pseudonym(certificate.value(field, ""), salt);
-    }
-  }
-  for (Json& sample : history["seconds"]) {
-    for (const auto& field : sample.items()) {
-      Json& top = field.value();
-      if (!top.contains("name") || field.key() == "operation_bytes") continue;
-      const std::string name = top.value("name", "");
-      // The name of "large" is "OPERATION CLIENT".
-      const std::size_t kept = field.key() == "large" ? name.find(' ') + 1 : 0;
-      top["name"] = name.substr(0, kept) + Pseudonym(name.substr(kept), salt);
-      if (top.contains("from")) top["from"] = Pseudonym(top.value("from", ""), salt);
-    }
-    if (!sample.contains("rejections")) continue;
-    for (Json& rejection : sample["rejections"]) rejection["message"] = "(hidden)";
-  }
-}
-
-// An error message may quote the key.
-void HideRequestNames(Json& record) {
-  record["key"] = "(hidden)";
-  record["client"] = "(hidden)";
-  if (record.contains("error")) record["error"]["message"] = "";
-}
-
 }  // namespace
 
 ClusterCollector::ClusterCollector(Options options, Visibility visibility)
-    : options_(CollectorOptions(std::move(options))),
-      visibility_(visibility),
-      salt_(std::to_string(std::random_device()()) + std::to_string(std::random_device()())) {}
+    : options_(CollectorOptions(std::move(options))), visibility_(visibility) {}
 
 const ClusterData& ClusterCollector::Collect() {
   if (client_ == nullptr) client_ = std::make_unique<Client>(options_);
@@ -147,7 +110,7 @@ const ClusterData& ClusterCollector::Collect() {
   const auto wall = std::chrono::system_clock::now().time_since_epoch();
   data_.at_ms = std::chrono::duration_cast<std::chrono::milliseconds>(wall).count();
   data_.visibility = visibility_;
-  if (data_.visibility != Visibility::kStatus) {
+  if (data_.visibility == Visibility::kAll) {
     FetchHistories(std::chrono::ceil<std::chrono::seconds>(elapsed).count());
     FetchRequests();
   }
@@ -243,13 +206,12 @@ std::vector<bool> ClusterCollector::Responding() const {
 // Fetches the new samples of the known histories, and then all other histories in full.
 void ClusterCollector::FetchHistories(std::int64_t elapsed_seconds) {
   std::vector<NodeDocument>& members = data_.members;
-  const auto store = [this](NodeDocument& member, Result<Json>& history, bool partial) {
+  const auto store = [](NodeDocument& member, Result<Json>& history, bool partial) {
     Json older = std::exchange(member.document, nullptr);
     if (!history) {
       member.error = history.error().detail;
       return;
     }
-    if (data_.visibility != Visibility::kAll) HideSampleNames(*history, salt_);
     if (!partial || PrependSamples(older, *history)) member.document = std::move(*history);
   };
   for (const bool partial : {true, false}) {
@@ -274,7 +236,6 @@ void ClusterCollector::FetchRequests() {
     const std::uint64_t node = data_.members[i].report.id;
     for (Json& record : (*documents[i])["requests"]) {
       record["node"] = node;
-      if (data_.visibility != Visibility::kAll && node != data_.node) HideRequestNames(record);
       data_.requests.push_back(std::move(record));
     }
   }

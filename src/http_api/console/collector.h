@@ -19,8 +19,7 @@ namespace quorate::http_api {
 
 // How much a viewer may see.
 enum class Visibility : std::uint8_t {
-  kStatus,        // the members' status, which every client may read
-  kWithoutNames,  // also statistics, but keys and client names only from this node's requests
+  kStatus,  // the members' status, which every client may read
   kAll,
 };
 
@@ -66,7 +65,6 @@ class ClusterCollector {
   const Options options_;
   const CallOptions call_{.cancellation = Cancellation::Make()};
   const Visibility visibility_;
-  const std::string salt_;  // for the pseudonyms of hidden names
   std::atomic<bool> stopped_ = false;
   std::unique_ptr<Client> client_;
   std::chrono::steady_clock::time_point collected_at_;

@@ -22,8 +22,7 @@ constexpr std::size_t kMaxRequestGroups = 50;
 constexpr std::size_t kMaxRecordsPerGroup = 10;
 
 const char* VisibilityName(Visibility visibility) {
-  if (visibility == Visibility::kAll) return "all";
-  return visibility == Visibility::kWithoutNames ? "without_names" : "status";
+  return visibility == Visibility::kAll ? "all" : "status";
 }
 
 // Only the fields that the console displays.
@@ -153,7 +152,7 @@ std::string FormatOverview(const ClusterData& data, std::size_t seconds) {
   Json json = {
       {"node", data.node}, {"at_ms", data.at_ms}, {"visibility", VisibilityName(data.visibility)}};
   json["members"] = MembersJson(data, nodes, seconds);
-  if (data.visibility != Visibility::kStatus) {
+  if (data.visibility == Visibility::kAll) {
     json["findings"] = FindingsJson(nodes);
     json["incidents"] = IncidentsJson(nodes);
     json["requests"] = RequestGroupsJson(data.requests);

@@ -13,7 +13,6 @@ import unittest
 
 import browser
 from cluster import wait_until
-from net import namespaces
 from support import OK, OTHER, Cluster, ClusterTest
 from web_support import needs_browser
 
@@ -297,27 +296,6 @@ class AccessControl(ClusterTest):
             page.wait_text("#summary", "2 of 2responding")
             self.assertEqual(page.complaints, [])
             page.keep("no-permission")
-
-
-@unittest.skipIf(namespaces.unavailable(), f"SKIPPED: {namespaces.unavailable()}")
-class BeyondLoopback(unittest.TestCase):
-    def test_keys_of_other_members_need_the_http_api(self):
-        cluster = Cluster(3, network="namespaces")
-        cluster[3].flags += ["--http-api"]
-        with cluster:
-            cluster.wait_ready()
-            cluster.quorate("put", "secret", "no number", ids=(cluster.leader().id,))
-            cluster.quorate("incr", "secret", "--node", 2)  # rejected by a follower and by a leader
-            overview(cluster[3], lambda found: "secret" in json.dumps(found))
-            document = overview(cluster[1], lambda found: any(2 in group["nodes"] for group in found["requests"]))
-            self.assertEqual(document["visibility"], "without_names")
-            self.assertNotIn("global", document)
-            records = [record for group in document["requests"] for record in group["records"]]
-            self.assertEqual(
-                {(record["key"], record["client"]) for record in records if record["node"] != 1},
-                {("(hidden)", "(hidden)")},
-            )
-            self.assertNotIn("secret", json.dumps([document["members"], document["findings"]]))
 
 
 if __name__ == "__main__":

@@ -15,8 +15,7 @@ import unittest
 from pathlib import Path
 
 from cluster import wait_until
-from net import namespaces
-from support import OK, Cluster, ClusterTest
+from support import OK, ClusterTest
 
 ROOT = Path(__file__).parents[3]
 MANUAL = ROOT / "docs" / "guides" / "http-api.md"
@@ -320,19 +319,6 @@ class Http(ClusterTest):
             self.cluster.wait_ready()
         self.assertEqual(failures, [])
         self.assertEqual(int(self.ask("GET", "/v1/keys/sum")[2]), sum(counts))
-
-
-@unittest.skipIf(namespaces.unavailable(), f"SKIPPED: {namespaces.unavailable()}")
-class BeyondLoopback(unittest.TestCase):
-    """Nodes in network namespaces, to which this process comes from another address."""
-
-    def test_other_machines_see_metrics_and_no_keys_unless_they_are_let_in(self):
-        for flags, status in (((), 403), (("--http-api",), 404)):
-            with self.subTest(flags), Cluster(1, network="namespaces", flags=flags) as cluster:
-                cluster.wait_ready()
-                self.assertEqual(cluster[1].http("/metrics")[0], 200)
-                got, body = cluster[1].http("/v1/keys/nothing")
-                self.assertEqual(got, status, body)
 
 
 if __name__ == "__main__":

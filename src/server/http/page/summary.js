@@ -8,13 +8,9 @@ import {isRunningElsewhere, isVoter, stateOf} from "./members.js";
 const ids = (members) => members.map(({id}) => id);
 const majorityOf = (voters) => Math.floor(voters.length / 2) + 1;
 
-const HIDDEN = {
-  status: "Findings, charts and slow requests are hidden, because this node cannot confirm that you are an administrator. " +
-    "To sign in, convert an administrator's client certificate with `openssl pkcs12 -export -in USER.crt -inkey USER.key -out USER.p12`, " +
-    "import that file into the browser, and restart the browser. The console does not accept passwords.",
-  without_names: "Keys and client names are hidden, except in this node's own requests, because you are connected from another machine. " +
-    "To see them, use an SSH tunnel to 127.0.0.1, or start this node with `--http-api`.",
-};
+const HOW_TO_SIGN_IN = "Findings, charts and slow requests are hidden, because this node cannot confirm that you are an administrator. " +
+  "To sign in, convert an administrator's client certificate with `openssl pkcs12 -export -in USER.crt -inkey USER.key -out USER.p12`, " +
+  "import that file into the browser, and restart the browser. The console does not accept passwords.";
 
 // Returns [tone, text]. The page never reports health that it could not check.
 export function healthOf({members, findings, incidents}) {
@@ -40,7 +36,7 @@ function notices({node, members, visibility}) {
       "Findings about that port may apply to this node only. Check the firewall, `--advertise-client-addr` and `--http-api-route`."],
     members.some((member) => member.open_to_all) &&
       ["warn", `Other machines can read and change all data without TLS through ${nodeList(ids(members.filter((member) => member.open_to_all)))}.`],
-    visibility in HIDDEN && ["unknown", HIDDEN[visibility]],
+    visibility === "status" && ["unknown", HOW_TO_SIGN_IN],
   ].filter(Boolean).map(([tone, text]) => el("p", {class: `notice ${tone}`}, withCode(text)));
 }
 
@@ -119,7 +115,7 @@ function showGlobalPrefixes({node, members, global, visibility}) {
   byId("global-section").hidden = !status;
   patch(byId("global-wait"), status && `writes wait ${duration(status.wait_us)}, ${status.open_notices} waiting now`);
   patch(byId("global"), global?.prefixes.map(prefixItem) ??
-    el("li", {class: "dim"}, visibility in HIDDEN ? "The prefixes are hidden" : "This node did not return its prefixes"));
+    el("li", {class: "dim"}, visibility === "status" ? "The prefixes are hidden" : "This node did not return its prefixes"));
 }
 
 export function showSummary(overview, history) {
