@@ -1,6 +1,6 @@
 # Tests of the manual: its generated pages are current, its links resolve, and its tutorial and examples work.
 find_package(Python3 REQUIRED COMPONENTS Interpreter)
-foreach(test reference links fields getting_started examples benchmarks)
+foreach(test reference links fields getting_started examples security benchmarks)
   add_test(NAME docs_${test} COMMAND ${Python3_EXECUTABLE} -u ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py -v)
   set_tests_properties(
     docs_${test}
@@ -9,7 +9,7 @@ foreach(test reference links fields getting_started examples benchmarks)
 endforeach()
 quorate_quick_tests(docs_links docs_fields)
 quorate_test_needs(docs_links docs_fields docs_benchmarks)
-quorate_test_needs(docs_getting_started docs_examples docs_reference PROGRAMS quorated quorate quorate-convert quorate-inspect)
+quorate_test_needs(docs_getting_started docs_examples docs_security docs_reference PROGRAMS quorated quorate quorate-convert quorate-inspect)
 
 set(guide_page ${PROJECT_SOURCE_DIR}/docs/guides/cpp-client.md)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${guide_page})
