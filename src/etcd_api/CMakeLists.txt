@@ -32,7 +32,7 @@ quorate_library(quorate_etcd_api
   kv/responses.cc kv/selection.cc kv/service.cc kv/validation.cc kv/view.cc kv/write_errors.cc
   kv/write_plan.cc kv/writes.cc
   lease/keep_alive.cc lease/revision.cc lease/service.cc
-  rpc/call_counters.cc rpc/exchange.cc rpc/key_space.cc rpc/status.cc
+  rpc/call_counters.cc rpc/exchange.cc rpc/key_space.cc rpc/request_parts.cc rpc/status.cc
   snapshot/bolt_writer.cc snapshot/contents.cc snapshot/hash.cc snapshot/jobs.cc snapshot/service.cc
   snapshot/backup_ending.cc snapshot/snapshot_file.cc snapshot/store_call.cc
   watch/change_window.cc watch/delivery.cc watch/feed.cc watch/hub.cc watch/invalid_token.cc watch/native_source.cc watch/registry.cc

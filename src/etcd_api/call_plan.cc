@@ -1,14 +1,13 @@
 #include "src/etcd_api/call_plan.h"
 
 #include <cstdint>
-#include <string>
 #include <utility>
 #include <vector>
 
 #include "client/proto/field_cursor.h"
-#include "client/proto/limits.h"
 #include "src/etcd_api/auth/policy_service.h"
 #include "src/etcd_api/proto/etcd.pb.h"
+#include "src/etcd_api/rpc/request_parts.h"
 
 namespace quorate::etcd_api {
 namespace {
@@ -60,22 +59,24 @@ std::string_view MessageAt(const wire::FieldCursor& cursor) {
   return wire::WireTypeOf(cursor.tag()) == wire::WireType::kBytes ? cursor.bytes() : "";
 }
 
-// Stops counting above the limit of parts.
+bool IsOperation(std::uint64_t tag) {
+  return tag == wire::BytesTag(pb::TxnRequest::kSuccessFieldNumber) ||
+         tag == wire::BytesTag(pb::TxnRequest::kFailureFieldNumber);
+}
+
 RequestShape ShapeOfTxn(std::string_view request) {
   RequestShape shape;
   std::vector<std::string_view> transactions = {request};
   while (!transactions.empty()) {
     wire::FieldCursor part(transactions.back());
     transactions.pop_back();
-    while (shape.parts <= wire::kMaxRangeTransactionParts && part.Next()) {
-      ++shape.parts;
+    while (part.Next()) {
       if (part.tag() == wire::BytesTag(pb::TxnRequest::kCompareFieldNumber)) {
         shape.has_range |= HasField(MessageAt(part), pb::Compare::kRangeEndFieldNumber);
         continue;
       }
-      wire::FieldCursor operation(MessageAt(part));
-      for (std::size_t fields = 0; operation.Next(); ++fields) {
-        if (fields > 0 && ++shape.parts > wire::kMaxRangeTransactionParts) break;
+      if (!IsOperation(part.tag())) continue;
+      for (wire::FieldCursor operation(part.bytes()); operation.Next();) {
         if (operation.tag() == wire::BytesTag(pb::RequestOp::kRequestTxnFieldNumber)) {
           transactions.push_back(operation.bytes());
         }
@@ -88,9 +89,13 @@ RequestShape ShapeOfTxn(std::string_view request) {
   return shape;
 }
 
+std::string_view NameWithoutService(std::string_view method) {
+  return method.substr(method.rfind('/') + 1);
+}
+
 RequestShape ShapeOf(std::string_view method, std::string_view request) {
   RequestShape shape;
-  const std::string_view name = method.substr(method.rfind('/') + 1);
+  const std::string_view name = NameWithoutService(method);
   if (name == "Put") {
     AddToShape(pb::RequestOp::kRequestPutFieldNumber, request, shape);
   } else if (name == "Range") {
@@ -161,13 +166,10 @@ bool IsUrgentMethod(std::string_view method) {
 tl::expected<http_api::CallPlan, Status> PlanRequest(std::string_view method,
                                                      std::string_view request,
                                                      const NeedsQuorum& needs_quorum) {
-  const RequestShape shape = ShapeOf(method, request);
-  if (shape.parts > wire::kMaxRangeTransactionParts) {
-    return tl::make_unexpected(
-        EtcdError(Code::kInvalidArgument, "too many operations in txn request",
-                  "a transaction is limited to " + std::to_string(wire::kMaxRangeTransactionParts) +
-                      " comparisons and operations, including nested ones"));
-  }
+  const auto parts = CountParts(NameWithoutService(method), request);
+  if (!parts) return tl::make_unexpected(parts.error());
+  RequestShape shape = ShapeOf(method, request);
+  shape.parts = *parts;
   const std::size_t copies =
       request.size() > kFreeRequestBytes ? http_api::kRequestCopies * request.size() : 0;
   http_api::CallPlan plan =

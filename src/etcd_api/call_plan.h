@@ -18,8 +18,8 @@ bool IsUrgentMethod(std::string_view method);
 // Whether a read of these keys needs a quorum although it is serializable.
 using NeedsQuorum = std::function<bool(std::string_view key, std::string_view range_end)>;
 
-// `method` has one request. A Txn with far too many parts is rejected here, because parsing it
-// would take long and need much memory. The services find all other errors.
+// `method` has one request. It fails only as CountParts() does, and the services find all other
+// errors.
 tl::expected<http_api::CallPlan, Status> PlanRequest(std::string_view method,
                                                      std::string_view request,
                                                      const NeedsQuorum& needs_quorum = {});

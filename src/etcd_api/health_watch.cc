@@ -20,8 +20,7 @@ class HealthWatch final : public Call::Listener, public std::enable_shared_from_
     if (std::exchange(started_, true)) return;
     pb::HealthCheckRequest request;
     if (!request.ParseFromArray(message.data(), static_cast<int>(message.size()))) {
-      return exchange_->Fail(
-          Status{Code::kInternal, "the request is not a valid Protobuf message"});
+      return exchange_->Fail(MalformedRequestStatus());
     }
     request.service().empty() ? Poll() : Report(pb::HealthCheckResponse::SERVICE_UNKNOWN);
   }

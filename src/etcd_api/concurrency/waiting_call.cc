@@ -9,7 +9,7 @@ namespace quorate::etcd_api::concurrency {
 void WaitingCall::OnMessage(std::string_view message) {
   if (std::exchange(received_, true)) return;
   if (Parse(message)) return Start();
-  exchange_->Fail(Status{Code::kInternal, "the request is not a valid Protobuf message"});
+  exchange_->Fail(MalformedRequestStatus());
 }
 
 void WaitingCall::OnEndOfRequests() {

@@ -65,7 +65,7 @@ class RangeStream final : public Call::Listener, public std::enable_shared_from_
 void RangeStream::OnMessage(std::string_view message) {
   pb::RangeRequest request;
   if (!request.ParseFromArray(message.data(), static_cast<int>(message.size()))) {
-    return exchange_->Fail(Status{Code::kInternal, "the request is not a valid Protobuf message"});
+    return exchange_->Fail(MalformedRequestStatus());
   }
   if (const auto valid = ValidateForStream(request); !valid) return exchange_->Fail(valid.error());
   if (request.revision() < 0) request.set_revision(0);

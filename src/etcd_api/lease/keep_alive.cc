@@ -37,8 +37,7 @@ class KeepAliveStream final : public Call::Listener,
   void OnMessage(std::string_view message) override {
     pb::LeaseKeepAliveRequest request;
     if (!request.ParseFromArray(message.data(), static_cast<int>(message.size()))) {
-      return exchange_->Fail(
-          Status{Code::kInternal, "the request is not a valid Protobuf message"});
+      return exchange_->Fail(MalformedRequestStatus());
     }
     renewals_.push_back({.id = request.id(), .revision = exchange_->node.reported.revision()});
     Renew(renewals_.back());

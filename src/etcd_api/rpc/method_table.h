@@ -37,7 +37,7 @@ class UnaryListener final : public Call::Listener {
     if (request.ParseFromArray(message.data(), static_cast<int>(message.size()))) {
       handler_(exchange_, request);
     } else {
-      exchange_->Fail(Status{Code::kInternal, "the request is not a valid Protobuf message"});
+      exchange_->Fail(MalformedRequestStatus());
     }
   }
 

@@ -50,6 +50,9 @@ inline Status EtcdError(Code code, std::string_view text, std::string detail = {
 }
 
 Status NoLeaderStatus(std::string detail = {});
+inline Status MalformedRequestStatus() {
+  return {Code::kInternal, "the request is not a valid Protobuf message"};
+}
 // The call was not executed, because its connection or its user holds too much memory.
 Status NoMemoryStatus();
 // Also for a record without a version, which shows that history has just been switched off.

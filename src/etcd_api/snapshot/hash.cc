@@ -62,7 +62,7 @@ Status SendHash(StoreTask& task) {
 Status SendHashKv(StoreTask& task) {
   pb::HashKVRequest request;
   if (!request.ParseFromString(task.request)) {
-    return {Code::kInternal, "the request is not a valid Protobuf message"};
+    return MalformedRequestStatus();
   }
   const StoreView& view = *task.view;
   const std::uint64_t revision =

@@ -3,6 +3,7 @@
 #include <string_view>
 #include <utility>
 
+#include "src/etcd_api/rpc/request_parts.h"
 #include "src/etcd_api/watch/responder.h"
 
 namespace quorate::etcd_api {
@@ -16,7 +17,8 @@ class WatchRefuser final : public Call::Listener,
 
   void OnMessage(std::string_view message) override {
     pb::WatchRequest request;
-    const bool parsed = request.ParseFromArray(message.data(), static_cast<int>(message.size()));
+    const bool parsed = CountParts("Watch", message) &&
+                        request.ParseFromArray(message.data(), static_cast<int>(message.size()));
     if (!parsed || !responder_.ready()) return OnEndOfRequests();
     if (request.has_create_request()) responder_.Refused(watch::kInvalidTokenReason, 0);
   }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/proto/limits.h"
+#include "src/etcd_api/rpc/request_parts.h"
 
 namespace quorate::etcd_api::watch {
 namespace {
@@ -36,10 +37,11 @@ Stream::Stream(ExchangePtr exchange, std::shared_ptr<Hub> hub, std::shared_ptr<R
       staleness_(exchange_->node, exchange_->requires_leader, Clock::now()) {}
 
 void Stream::OnMessage(std::string_view message) {
+  const auto parts = CountParts("Watch", message);
   pb::WatchRequest request;
-  if (!request.ParseFromArray(message.data(), static_cast<int>(message.size()))) {
+  if (!parts || !request.ParseFromArray(message.data(), static_cast<int>(message.size()))) {
     const auto self = shared_from_this();
-    return exchange_->Fail(Status{Code::kInternal, "the request is not a valid Protobuf message"});
+    return exchange_->Fail(parts ? MalformedRequestStatus() : parts.error());
   }
   if (request.has_create_request()) {
     Reserve(requests_.emplace_back(ParseCreation(request.create_request())));

@@ -93,7 +93,7 @@ Validation<wire::Error> ValidateStartOfAccessChange(std::string_view encoded) {
 
 }  // namespace
 
-bool IsCheapToParse(const CommandFields& counted) {
+bool IsCheapToParse(const wire::FieldCounts& counted) {
   return !counted.unknown && !counted.malformed && counted.list_items <= kMaxListItems &&
          counted.fields <= kMaxCommandFields;
 }
@@ -108,7 +108,8 @@ void ParseOperationKind(std::string_view encoded, wire::Command& command) {
   if (!command.ParseFromString(empty_operation)) command.Clear();
 }
 
-Validation<wire::Error> ValidateUnparsed(const wire::Command& kind, const CommandFields& counted,
+Validation<wire::Error> ValidateUnparsed(const wire::Command& kind,
+                                         const wire::FieldCounts& counted,
                                          std::string_view encoded) {
   if (counted.malformed) return tl::make_unexpected(MalformedCommand());
   if (counted.unknown) return tl::make_unexpected(UnknownCommandField());
@@ -119,7 +120,7 @@ Validation<wire::Error> ValidateUnparsed(const wire::Command& kind, const Comman
   return TooManyParts(wire::TOO_LARGE, "fields", counted.fields, kMaxCommandFields);
 }
 
-Validation<wire::Error> ValidateAccessItems(const CommandFields& counted) {
+Validation<wire::Error> ValidateAccessItems(const wire::FieldCounts& counted) {
   constexpr std::size_t kMaxItems = wire::kMaxAccessBytes / kMinItemBytes;
   if (counted.list_items <= kMaxItems) return {};
   return TooManyParts(wire::TOO_MANY, "users, roles and grants", counted.list_items, kMaxItems);

@@ -21,17 +21,18 @@ namespace quorate::server {
 // therefore needs no count.
 inline constexpr std::size_t kMaxListItems = wire::kMaxSessions;
 
-bool IsCheapToParse(const CommandFields& counted);
+bool IsCheapToParse(const wire::FieldCounts& counted);
 
 // Sets `command` to an empty operation of the kind that the parser would find.
 void ParseOperationKind(std::string_view encoded, wire::Command& command);
 
 // For a command that is not cheap to parse. `kind` is the result of ParseOperationKind(). Only a
 // ChangeAccess can pass, and only an administrator's should then be parsed.
-Validation<wire::Error> ValidateUnparsed(const wire::Command& kind, const CommandFields& counted,
+Validation<wire::Error> ValidateUnparsed(const wire::Command& kind,
+                                         const wire::FieldCounts& counted,
                                          std::string_view encoded);
 // Rejects a ChangeAccess with more parts than all users and roles together can have.
-Validation<wire::Error> ValidateAccessItems(const CommandFields& counted);
+Validation<wire::Error> ValidateAccessItems(const wire::FieldCounts& counted);
 
 // Counts the elements of a repeated field of strings or messages in the header of a frame, up to
 // the first malformed field. Returns 0 if the header is too short to exceed `limit`.
