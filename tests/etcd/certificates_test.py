@@ -235,6 +235,7 @@ class Certificates(unittest.TestCase):
     def test_passwords_with_a_server_certificate_only(self):
         self.cluster.secure()
         self.start()
+        self.cluster.administer("role", "set", "clients", "--grant", "read:")
         password = self.cluster.quorate("user", "set", "anna", "--roles", "clients", "--new-secret")[1].decode().strip()
         self.cluster.restrict()
         self.assertEqual(self.put(self.issue("unasked", "/CN=client")), "etcdserver: user name is empty")
