@@ -257,6 +257,32 @@ class Certificates(unittest.TestCase):
         with open(self.certs / target, "ab") as file:
             file.write((self.certs / source).read_bytes())
 
+    def revoke(self, *names):
+        """Appends a list that the CA has signed to its file."""
+        (self.certs / "index").touch()
+        (self.certs / "settings").write_text("[ca]\ndefault_ca=own\n[own]\ndatabase=index\ndefault_md=sha256\n")
+        for words in *(f"-revoke {name}.crt" for name in names), "-gencrl -crldays 1 -out list":
+            command = f"openssl ca -config settings -cert ca.crt -keyfile ca.key {words}".split()
+            subprocess.run(command, cwd=self.certs, check=True, capture_output=True, timeout=60)
+        self.append("ca.crt", "list")
+
+    def test_a_revocation_closes_connections_of_any_chain(self):
+        self.start("--etcd-tls-authority", self.certs / "ca.crt")
+        self.issue("middle", is_ca=True)
+        self.issue("below", ca="middle")
+        self.append("below.crt", "middle.crt")
+        self.issue("cfssl", **ONLY_FOR_ETCD["cfssl"])
+        kept, *revoked = clients = [self.grpc(holder) for holder in (self.issue("kept"), "below", "cfssl")]
+        for client in clients:
+            client.call("Put", key="a")
+        self.revoke("middle", "cfssl")
+        self.node.signal(signal.SIGHUP)
+        self.node.wait_logged("certificate reloaded")
+        for client in revoked:
+            self.assertRaises(OSError, client.call, "Put", key="a")
+        self.assertFalse(self.is_accepted("below"))
+        kept.call("Put", key="a")
+
     def test_users_need_member_certificates(self):
         flags = self.node.flags
         self.cluster.secure()
