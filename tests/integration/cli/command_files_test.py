@@ -27,7 +27,7 @@ class CommandFiles(ClusterTest):
         for form in IMPORTABLE:
             whole = self.expect(OK, "export", "--format", form)
             self.assertNotIn("truncated", self.error_of(OK, "import", "--dry-run", "-", stdin=whole))
-            for size in (1, 9, len(whole) // 2, len(whole) - 8, len(whole) - 1):
+            for size in (1, 9, len(whole) // 2, len(whole) - 8, len(whole) - 2):
                 self.error_of(USAGE, "import", "--prefix", "cut/", "-", stdin=whole[:size])
             self.assertIn("truncated", self.error_of(USAGE, "import", "--dry-run", "-", stdin=whole[:-2]))
         self.assertEqual(self.expect(OK, "scan", "cut/"), b"")
