@@ -13,7 +13,7 @@ set_target_properties(quorate_etcd_proto PROPERTIES UNITY_BUILD ON UNITY_BUILD_B
 target_include_directories(quorate_etcd_proto SYSTEM PUBLIC ${QUORATE_GENERATED})
 target_link_libraries(quorate_etcd_proto PUBLIC protobuf::libprotobuf-lite)
 
-quorate_list_proto_fields("${ETCD_PROTOS}" ${QUORATE_GENERATED}/src/etcd_api/gateway/schema.inc)
+quorate_list_proto_fields("${ETCD_PROTOS}" ${QUORATE_GENERATED}/src/etcd_api/proto/schema.inc)
 
 # The routes and the conversion of the JSON API, which `quorate test` uses without the rest of the port.
 quorate_library(quorate_etcd_json gateway/json_reader.cc gateway/json_writer.cc gateway/routes.cc gateway/schema.cc)

@@ -10,7 +10,7 @@ namespace quorate::etcd_api::gateway {
 namespace {
 
 constexpr wire::Declaration kDeclarations[] = {
-#include "src/etcd_api/gateway/schema.inc"
+#include "src/etcd_api/proto/schema.inc"
 };
 
 constexpr std::pair<std::string_view, FieldKind> kScalarKinds[] = {

@@ -12,7 +12,7 @@ namespace {
 constexpr std::size_t kMaxRequestFields = 1 << 17;
 
 constexpr wire::Declaration kEtcdDeclarations[] = {
-#include "src/etcd_api/gateway/schema.inc"
+#include "src/etcd_api/proto/schema.inc"
 };
 
 const wire::KnownFields& RequestTypeOf(std::string_view method) {
