@@ -108,7 +108,7 @@ Result<AccessRows> ConvertAccess(const BoltReader& file, std::uint64_t revision)
   RowCollector rows(access.rows);
   storage::Applied applied;
   applied.index = revision;
-  storage::AccessStore().Execute(command, storage::Features(raft::kFeatureVersion), rows, applied);
+  storage::AccessStore().Execute(command, storage::AccessRules{}, rows, applied);
   if (applied.outcome == storage::Outcome::kTooManyUsers) access.problems.push_back(too_large);
   if (access.rows.empty() && access.problems.empty()) {
     access.problems.emplace_back("authentication is enabled, but no user has the role root");

@@ -106,9 +106,9 @@ wire::ChangeAccess WithPasswordHashes(wire::ChangeAccess change, const AccessPol
   return change;
 }
 
-bool ConditionHolds(const wire::ChangeAccess& change, const AccessPolicy& now, Features features) {
+bool ConditionHolds(const wire::ChangeAccess& change, const AccessPolicy& now, bool accepts_basis) {
   if (!change.has_after() || change.after() == now.index) return true;
-  return features.Has(feature::kMixedWrites) && change.has_basis() &&
+  return accepts_basis && change.has_basis() &&
          change.basis() == Fnv1a64(wire::EncodeBasis(change, now.enforced, now.users, now.roles));
 }
 
@@ -256,7 +256,7 @@ std::shared_ptr<const AccessPolicy> AccessStore::Get() const {
 }
 
 // Every node must decide alike, so the limit kMaxAccessBytes can never change.
-void AccessStore::Execute(const wire::Command& command, Features features, KeySpace& rows,
+void AccessStore::Execute(const wire::Command& command, AccessRules rules, KeySpace& rows,
                           Applied& applied) {
   const wire::ChangeAccess& requested = command.change_access();
   const std::shared_ptr<const AccessPolicy> before = Get();
@@ -265,11 +265,11 @@ void AccessStore::Execute(const wire::Command& command, Features features, KeySp
     applied.outcome = outcome;
     applied.have = have;
   };
-  if (!ConditionHolds(requested, *next, features)) {
+  if (!ConditionHolds(requested, *next, rules.accepts_basis)) {
     return reject(Outcome::kCompareFailed, next->index);
   }
   wire::ChangeAccess change = WithPasswordHashes(requested, *next);
-  if (features.Has(feature::kExistingRoles)) {
+  if (rules.roles_must_exist) {
     if (const auto missing = FindMissingRole(change, next->users, next->roles)) {
       wire::WriteResult result;
       result.set_value(*missing);

@@ -15,7 +15,6 @@
 #include "base/key_set.h"
 #include "client/common/mutex.h"
 #include "client/proto/wire.pb.h"
-#include "storage/state/commands/features.h"
 #include "storage/state/key_space.h"
 
 namespace quorate::storage {
@@ -84,6 +83,12 @@ struct AccessPolicy {
                               const wire::RangeTransaction& transaction) const;
 };
 
+// The rules of a ChangeAccess that depend on the feature version.
+struct AccessRules {
+  bool accepts_basis = true;     // feature::kMixedWrites
+  bool roles_must_exist = true;  // feature::kExistingRoles
+};
+
 // Holds the current policy and stores it in these rows of the key space:
 //
 //   access/at          u64, the index of the last change; u8, whether it is enforced
@@ -100,7 +105,7 @@ class AccessStore {
   // malformed.
   bool LoadRow(std::string_view name, std::string_view value);
   // Executes a ChangeAccess command and records the outcome in `applied`.
-  void Execute(const wire::Command& command, Features features, KeySpace& rows, Applied& applied);
+  void Execute(const wire::Command& command, AccessRules rules, KeySpace& rows, Applied& applied);
 
   // Returns null if access control was never configured, in which case every request is allowed. A
   // caller that has already read the state at some index gets the policy of that index or a later

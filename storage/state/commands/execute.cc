@@ -200,7 +200,9 @@ Share ShareOf(const wire::Command& command, const AccessPolicy* access, Features
 
 void ExecuteAccessChange(const wire::Command& command, KeySpace& rows, const Beside& beside,
                          Applied& applied) {
-  beside.access.Execute(command, beside.features, rows, applied);
+  const AccessRules rules{.accepts_basis = beside.features.Has(feature::kMixedWrites),
+                          .roles_must_exist = beside.features.Has(feature::kExistingRoles)};
+  beside.access.Execute(command, rules, rows, applied);
   if (applied.outcome != Outcome::kDone) return;
   const auto& removed = command.change_access().removed_users();
   beside.sessions.EndSessionsOf({removed.begin(), removed.end()}, beside.features, rows);

@@ -1,5 +1,6 @@
 // Access control: which commands each user may execute, and from which index on.
 #include "storage/state/access/access_control.h"
+#include "storage/state/commands/features.h"
 #include "tests/unit/state/storage_command_test.h"
 
 namespace quorate::storage::storage_access_control_test {
