@@ -295,6 +295,15 @@ class Passwords(ExposureTest):
         self.assertEqual(self.cli(self.node, self.password, "get", "key").stdout.strip(), "hidden")
         self.assertEqual(self.http(address, "/v1/keys/key", password=self.password), (200, "hidden"))
 
+    def test_the_http_port_does_not_leave_the_denial_to_another_node(self):
+        """During an upgrade, that node may not know the rule."""
+        self.cluster[1].kill()
+        address = (PUBLIC, self.node.http_port)
+        for method in ("GET", "PUT"):
+            status, body = self.http(address, "/v1/keys/key?node=1", method=method)
+            self.assertEqual((status, "access control is off" in body), (401, True), body)
+        self.assertEqual(self.http(address, "/v1/openapi.json")[0], 200)
+
     def test_a_node_joins_before_it_knows_the_policy(self):
         self.switch("on")
         self.spare.start()
