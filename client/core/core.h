@@ -7,7 +7,6 @@
 //   node_evidence.h        updates the node table from the outcomes of calls
 //   read_racer.h           decides when a slow read also asks another node
 //   rival_attempts.h       the attempts of such a read
-//   read_floor.h           keeps races from making weak reads go back
 //   watch_router.h         chooses the nodes for watches
 //   leader_inquiry.h       avoids copies of a write while the leader is silent
 //   call_progress.h        what postpones the deadline of a bulk transfer

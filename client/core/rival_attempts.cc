@@ -17,8 +17,7 @@ RivalAttempt TakeCurrentAttempt(Call& call) {
   const RivalAttempt current{.node = call.route.last_node,
                              .connection = call.in_flight() ? &call.connection() : nullptr,
                              .sent = call.attempt,
-                             .explained = std::exchange(call.read.open_attempt, 0),
-                             .token = call.read.level.token};
+                             .explained = std::exchange(call.read.open_attempt, 0)};
   call.SetUnrouted();
   return current;
 }
@@ -27,7 +26,6 @@ void MakeCurrentAttempt(Call& call, const RivalAttempt& attempt) {
   call.route.last_node = attempt.node;
   call.attempt = attempt.sent;
   call.read.open_attempt = attempt.explained;
-  call.read.level.token = attempt.token;
   if (attempt.connection != nullptr) call.SetInFlight(*attempt.connection);
 }
 

@@ -254,64 +254,12 @@ TEST_F(TwoNodes, TheNextStepOfAnSlaAvoidsTheSlowNode) {
   EXPECT_EQ(std::ranges::find(attempts, 1U, &Attempt::rung)->node, 2U);
 }
 
-TEST_F(TwoNodes, WithoutSessionGuaranteesARaceNeverGoesBack) {
+TEST_F(TwoNodes, AnEventualReadNeedsNoStateThatAnotherNodeHasShown) {
+  Serve(StuckAt(1, 9), StuckAt(2, 20));
   Client client(ClientOptions().SessionGuarantees(false));
-  const auto index_of_get = [&] {
-    return client.Get("k", {.level = kEventual}).value().certificate.applied_index;
-  };
-  Serve(StuckAt(1, 9), StuckAt(2, 5));
-  EXPECT_EQ(index_of_get(), 9U);
-  first_.SetScript(Alive(Delayed(300ms, StuckAt(1, 9))));
-  EXPECT_EQ(index_of_get(), 9U);  // The second node is behind.
-  Serve(Silence, StuckAt(2, 20));
-  EXPECT_EQ(index_of_get(), 20U);
-  first_.SetScript(Alive([&](FakeSession& session, const FakeRequest& request) {
-    ++noted_;
-    StuckAt(1, 9)(session, request);
-  }));
-  EXPECT_TRUE(Eventually([&] { return index_of_get() != 20 || noted_ > 1; }));
-  EXPECT_GT(noted_, 1U);
-  EXPECT_EQ(index_of_get(), 20U);
-}
-
-TEST_F(TwoNodes, AReadThatMayNotWaitKeepsTheFloor) {
-  Serve(Silence, StuckAt(2, 20));
-  Client client(ClientOptions().SessionGuarantees(false));
-  ASSERT_EQ(NodeOfGet(client), 2U);
-  first_.SetScript(Alive([&](FakeSession& session, const FakeRequest& request) {
-    ++noted_;
-    if (request.get().freshness().token().index() <= 9) return StuckAt(1, 9)(session, request);
-    session.Refuse(request, wire::NOT_CAUGHT_UP);
-  }));
-  const Level level = kEventual.Else(OnUnmet::kRefuse);
-  EXPECT_TRUE(Eventually([&] { return NodeOfGet(client, level) == 1 || noted_ > 2; }));
-  EXPECT_EQ(NodeOfGet(client, level), 2U);
-}
-
-TEST_F(TwoNodes, TheFirstAnswerNeedsOnlyTheTokenOfItsOwnRequest) {
-  Serve(
-      [](FakeSession& session, const FakeRequest& request) {
-        if (request.body == "slow") return Delayed(300ms, StuckAt(1, 5))(session, request);
-        StuckAt(1, 9)(session, request);
-      },
-      Silence);
-  Client client(ClientOptions().SessionGuarantees(false));
-  auto slow = client.AsyncGet("slow", {.level = kEventual, .timeout = 5s}, boost::asio::use_future);
-  EXPECT_EQ(NodeOfGet(client), 1U);
-  EXPECT_TRUE(slow.get());
-}
-
-TEST_F(TwoNodes, TheFloorOfARaceDoesNotOutliveARollback) {
-  Serve(Silence, StuckAt(2, 20));
-  Client client(ClientOptions().SessionGuarantees(false));
-  ASSERT_EQ(NodeOfGet(client), 2U);
-  second_.SetScript(Alive([](FakeSession& session, const FakeRequest& request) {
-    if (request.get().freshness().token().index() <= 5) return StuckAt(2, 5)(session, request);
-    session.Refuse(request, wire::FUTURE_TOKEN);
-  }));
-  EXPECT_EQ(client.Get("k", {.level = kEventual}).value().certificate.applied_index, 5U);
-  EXPECT_EQ(client.Get("k", {.level = AtLeast({.index = 6})}).error().code,
-            ErrorCode::kFutureToken);
+  ASSERT_EQ(NodeOfGet(client, AtLeast({.index = 20})), 2U);
+  second_.Stop();
+  EXPECT_EQ(client.Get("k", {.level = kEventual}).value().certificate.applied_index, 9U);
 }
 
 TEST_F(TwoNodes, TheLosersCursorIsClosed) {
