@@ -25,6 +25,10 @@ struct WatchReply {
 // Returns the age of the node's data at the arrival of `page`, or the maximum if it is unknown.
 std::chrono::microseconds AgeOf(const ChangePage& page);
 
+// A node that sends other replies counts as silent only when a watch is overdue by this much,
+// and no transfer is under way.
+inline constexpr std::chrono::milliseconds kBusyNodeGrace{15'000};
+
 // A round is the search for a fresh reply, in which each node is asked at most once.
 class WatchState {
  public:
@@ -64,9 +68,13 @@ class WatchState {
   void PrepareRequest(bool probe, Time now);
   // `took` is the time since the request was sent.
   Next OnReply(WatchReply reply, std::chrono::nanoseconds took, Time now);
-  // The watch leaves a node whose reply is late. That is remembered until a node replies.
-  void OnNodeOverdue() { had_overdue_node_ = true; }
-  bool had_overdue_node() const { return had_overdue_node_; }
+  // The watch leaves a node whose reply is late. If a second live node is late too, the page may be
+  // slow to read from disk, and a watch that left each node in turn would never receive it.
+  void OnNodeOverdue(std::chrono::milliseconds by);
+  // An earlier call for the same page ended with this patience().
+  void ResumeWith(std::chrono::milliseconds patience) { patience_ = patience; }
+  // How long a reply may be overdue at a node that answers pings.
+  std::chrono::milliseconds patience() const { return page_ ? decltype(patience_)() : patience_; }
   void OnCompacted(const Error& error, Time now);
 
   // The end of a round without a fresh reply.
@@ -104,8 +112,8 @@ class WatchState {
   std::uint32_t position_ = 0;              // where that entry continues
   std::chrono::milliseconds hold_{0};
   Time quiet_until_{};
-  Time replied_at_{};  // before the first reply, the start of the call
-  bool had_overdue_node_ = false;
+  Time replied_at_{};                      // before the first reply, the start of the call
+  std::chrono::milliseconds patience_{0};  // 0 unless this page has been overdue somewhere
 
   // Of this round.
   std::optional<ChangePage> page_;  // the one that reaches furthest

@@ -1,6 +1,7 @@
 #include "client/core/attempt.h"
 
 #include <algorithm>
+#include <memory>
 #include <string>
 #include <utility>
 #include <variant>
@@ -57,12 +58,14 @@ milliseconds TimeoutForNode(const Call& call, const Node& node, TimePoint now) {
   return call.is_watch() ? std::min(timeout, call.watch().hold()) : timeout;
 }
 
-void PrepareAttempt(Call& call, const Node& node, TimePoint now) {
+CallAttempt& PrepareAttempt(Call& call, Node& node, TimePoint now) {
   ++call.route.attempts;
-  call.attempt.sent_at = now;
-  call.attempt.sent_at_boot_time = BootClock::now();
+  CallAttempt& attempt = call.attempts.Add(call);
+  attempt.node = &node;
+  attempt.sent_at = now;
+  attempt.sent_at_boot_time = BootClock::now();
   WriteProgress& write = call.write;
-  if (write.first_sent == BootTime{}) write.first_sent = call.attempt.sent_at_boot_time;
+  if (!call.was_sent()) write.first_sent = attempt.sent_at_boot_time;
   write.prefers_plain_form =
       call.operation.has_plain_form && !node.ClusterSupports<kRewritesFeatureVersion>();
   if (write.seq != 0) {
@@ -83,7 +86,50 @@ void PrepareAttempt(Call& call, const Node& node, TimePoint now) {
   }
   auto* transfer = std::get_if<MoveLeaderRequest>(&call.request);
   if (transfer != nullptr && !call.route.retry.maybe_executed) transfer->from = node.id;
-  RecordAttemptStart(call, node, now);
+  RecordAttemptStart(attempt);
+  return attempt;
+}
+
+CallAttempt EndAttempt(const CallAttempt& attempt) {
+  const CallAttempt ended = attempt;
+  ended.connection->Release(attempt);
+  ended.call->SetUnrouted();
+  ended.call->route.last_node = ended.node;
+  return ended;
+}
+
+void AbandonOtherAttempts(const CallAttempt& kept, ErrorCode code, std::string_view detail) {
+  Call& call = *kept.call;
+  const auto is_other = [&kept](const CallAttempt& attempt) { return &attempt != &kept; };
+  while (const CallAttempt* other = call.attempts.Find(is_other)) {
+    CallAttempt ended = *other;
+    ended.connection->Abandon(*other);
+    RecordAttemptEnd(ended, code, detail);
+    if (call.trace == nullptr) continue;
+    const Error error = MakeError(code, ErrorClass::kNotExecuted, std::string(detail));
+    call.trace->RecordRefusal(ended.node->id, error);
+  }
+}
+
+void AbandonAttempts(Call& call) {
+  constexpr std::string_view kDetail = "attempt abandoned";
+  if (call.connecting()) call.SetUnrouted();
+  if (!call.in_flight()) return;
+  CallAttempt& latest = call.attempts.latest();
+  AbandonOtherAttempts(latest, ErrorCode::kDeadline, kDetail);
+  RecordAttemptEnd(latest, ErrorCode::kDeadline, kDetail);
+  latest.connection->Abandon(latest);
+}
+
+void RememberRefusal(Call& call, Error refusal) {
+  RouteProgress& route = call.route;
+  if (refusal.age && (!route.best_age || *refusal.age < *route.best_age)) {
+    route.best_age = refusal.age;
+  }
+  const Error* before = route.refusal.get();
+  const bool worse = call.once_per_node() && before != nullptr && before->age &&
+                     (!refusal.age || *refusal.age >= *before->age);
+  if (!worse) route.refusal = std::make_unique<Error>(std::move(refusal));
 }
 
 }  // namespace quorate::internal

@@ -52,6 +52,19 @@ Error NoAnswerError(const Call& call, const NodeTable& nodes) {
   return TroubleError(worst, "no node answered: " + nodes.Troubles());
 }
 
+Error CursorLostError(std::string cause) {
+  return MakeError(ErrorCode::kCursorExpired, ErrorClass::kFinal,
+                   std::move(cause) + ": restart the scan");
+}
+
+Error WriteLostError(const Node& node, const Breakage& breakage) {
+  return MakeError(ErrorCode::kConnectionLost, ErrorClass::kUnknown,
+                   "the connection to " + Name(node) + " (" + node.address +
+                       ") was lost before the reply arrived (" + breakage.text +
+                       "): the write may have been applied, or may still be. Only a session, "
+                       "an idempotency key or a condition makes a retry safe");
+}
+
 Error SlaStepTimeoutError(const Call& call) {
   if (call.route.refusal) return *call.route.refusal;
   return MakeError(ErrorCode::kDeadline, ErrorClass::kNotExecuted,
@@ -68,11 +81,9 @@ Error DeadlineError(const Call& call, const NodeTable& nodes,
   // The outcome is unknown even if the frame has not left yet. It leaves when the node reads again,
   // and the node counts the deadline from the time of receipt.
   if (call.has_effect() && call.in_flight()) {
-    const Node* node = nodes.FindConnection(call.connection());
     return MakeError(ErrorCode::kDeadline, ErrorClass::kUnknown,
-                     passed + " before " + (node != nullptr ? Name(*node) : "the node") +
-                         " answered: " + DescribeUnknownOutcome(call) +
-                         ", or may still take effect");
+                     passed + " before " + Name(*call.attempt().node) + " answered: " +
+                         DescribeUnknownOutcome(call) + ", or may still take effect");
   }
   // A silent node must not hide that the others reject the password.
   const bool denied = !nodes.AnyReady() && nodes.WorstCode() == ErrorCode::kDenied;

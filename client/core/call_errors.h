@@ -21,6 +21,12 @@ Error NoUsableNodeError(const NodeTable& nodes);
 // Every node has been asked once without success.
 Error NoAnswerError(const Call& call, const NodeTable& nodes);
 
+// The node that holds a scan's cursor cannot be asked any more.
+Error CursorLostError(std::string cause);
+
+// The connection broke after a write was sent that must not be repeated.
+Error WriteLostError(const Node& node, const Breakage& breakage);
+
 // The time of an SLA step has passed, and the read falls back to the next step.
 Error SlaStepTimeoutError(const Call& call);
 

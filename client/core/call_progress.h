@@ -19,13 +19,21 @@ inline TimePoint LastProgress(const Call& call, const NodeTable& nodes) {
   TimePoint last = connection.last_received();
   if (call.is_write()) {
     if (connection.reported_leader() != call.route.last_node->id) return last;
-    return std::min(connection.last_heard(), std::max(last, call.attempt.sent_at) + kMaxCommitTime);
+    return std::min(connection.last_heard(),
+                    std::max(last, call.attempt().sent_at) + kMaxCommitTime);
   }
   // On a shared link or in a tunnel, the reply may wait behind that of another node.
   for (const auto& node : nodes.nodes()) {
     if (node->ready()) last = std::max(last, node->connection->last_transfer());
   }
   return last;
+}
+
+// `call` must be in flight.
+inline void ExtendDeadline(Call& call, const NodeTable& nodes, std::chrono::milliseconds timeout) {
+  CallTimes& times = call.times;
+  times.deadline = std::max(times.deadline, LastProgress(call, nodes) + timeout);
+  times.step_deadline = times.deadline;
 }
 
 }  // namespace quorate::internal

@@ -2,12 +2,14 @@
 //
 // Reading order:
 //   core.h                 admits and completes calls, and connects the classes below
-//   router.h               chooses nodes and makes attempts, by the rules in client/retry
-//   attempt.h              prepares a request for one node
+//   router.h               makes attempts and handles their outcomes, by the rules in client/retry
+//   node_chooser.h         chooses the node for the next attempt
+//   watch_router.h         the same for watches, which poll in rounds
+//   attempt_planner.h      decides when a call that waits for a node makes its next attempt
+//   read_racer.h           the part of that decision for slow reads
+//   attempt.h              begins and abandons attempts
 //   node_evidence.h        updates the node table from the outcomes of calls
-//   read_racer.h           decides when a slow read also asks another node
-//   rival_attempts.h       the attempts of such a read
-//   watch_router.h         chooses the nodes for watches
+//   read_steps.h           the level and the deadline of each step of a read
 //   leader_inquiry.h       avoids copies of a write while the leader is silent
 //   call_progress.h        what postpones the deadline of a bulk transfer
 //   call_scheduler.h       the outstanding calls, their deadlines and retry times
@@ -42,7 +44,6 @@
 #include "client/core/member_refresher.h"
 #include "client/core/release_finisher.h"
 #include "client/core/restore_recovery.h"
-#include "client/core/rival_attempts.h"
 #include "client/core/router.h"
 #include "client/core/session_manager.h"
 #include "client/net/codec.h"
@@ -102,17 +103,15 @@ class Core final : public std::enable_shared_from_this<Core>,
   void EndAbandonedSessions() override;
 
   // ConnectionPool::Listener.
-  bool OnReply(Connection& connection, Call& call, const wire::Frame& frame) override;
+  bool OnReply(CallAttempt& attempt, const wire::Frame& frame) override;
   void OnNodeReady() override {
     members_.OnConnectionsChanged();
     router_.OnNodeReady();
   }
   void OnLeaderFound() override { router_.OnLeaderFound(); }
   void OnNodeSilent(const Node& node) override { router_.OnNodeSilent(node); }
-  void OnRequestLost(Call& call, const Connection& connection, const Node& node,
-                     const Breakage& breakage, TimePoint now) override {
-    if (HasRivals(call)) TurnToAttemptAt(call, connection);
-    router_.OnRequestLost(call, node, breakage, now);
+  void OnRequestLost(CallAttempt& attempt, const Breakage& breakage, TimePoint now) override {
+    router_.OnRequestLost(attempt, breakage, now);
   }
   void OnNodeDown(const Node& node, const Breakage& breakage, TimePoint now) override {
     members_.OnConnectionsChanged();
@@ -135,11 +134,11 @@ class Core final : public std::enable_shared_from_this<Core>,
   // Also subscribes this client to the call's cancellations.
   Validation<ErrorPtr> ValidateCall(Call& call) const;
 
-  bool OnWatchReply(Connection& connection, Call& call, const wire::Frame& frame);
-  void OnRefusal(Connection& connection, Call& call, Error refusal);
+  bool OnWatchReply(CallAttempt& attempt, const wire::Frame& frame);
+  void OnRefusal(CallAttempt& attempt, Error refusal);
   // These return false if the reply is malformed.
   template <typename T>
-  bool Complete(Connection& connection, Call& call, const wire::Frame& frame);
+  bool Complete(CallAttempt& attempt, const wire::Frame& frame);
   template <typename T>
   bool TakeReply(Call& call, const wire::Frame& frame, T& reply);
   bool TakeReply(Call& call, const wire::Frame& frame, Session& session);

@@ -14,23 +14,26 @@
 
 namespace quorate::internal {
 
-inline void RecordAttemptStart(Call& call, const Node& node, TimePoint now) {
-  ReadProgress& read = call.read;
+inline void RecordAttemptStart(CallAttempt& started) {
+  const Call& call = *started.call;
+  const ReadProgress& read = call.read;
   if (read.explanation == nullptr) return;
   Attempt& attempt = read.explanation->attempts.emplace_back();
-  attempt.address = node.address;
-  attempt.node = node.id;
+  attempt.address = started.node->address;
+  attempt.node = started.node->id;
   attempt.rung = read.sla != nullptr ? read.sla->at : 0;
-  attempt.sent = std::chrono::floor<std::chrono::microseconds>(now - call.times.started);
-  read.open_attempt = static_cast<std::uint32_t>(read.explanation->attempts.size());
+  attempt.sent =
+      std::chrono::floor<std::chrono::microseconds>(started.sent_at - call.times.started);
+  started.explained = static_cast<std::uint32_t>(read.explanation->attempts.size());
 }
 
 // `error` is absent on success, and `reply` is null if the node did not answer. Only the first call
 // after RecordAttemptStart() has an effect.
-inline void RecordAttemptEnd(Call& call, std::optional<ErrorCode> error, std::string_view detail,
-                             const wire::ReplyHeader* reply = nullptr) {
-  const std::uint32_t number = std::exchange(call.read.open_attempt, 0);
+inline void RecordAttemptEnd(CallAttempt& ended, std::optional<ErrorCode> error,
+                             std::string_view detail, const wire::ReplyHeader* reply = nullptr) {
+  const std::uint32_t number = std::exchange(ended.explained, 0);
   if (number == 0) return;
+  const Call& call = *ended.call;
   Attempt& attempt = call.read.explanation->attempts[number - 1];
   const auto elapsed = Clock::now() - call.times.started;
   attempt.took = std::chrono::ceil<std::chrono::microseconds>(elapsed) - attempt.sent;

@@ -8,7 +8,7 @@ bool ShouldStayWithLeader(const Call& call, NodeTable& nodes, ConnectionPool& po
   Node& current = *call.route.last_node;
   if (Connection& own = call.connection(); !own.silent()) {
     own.Ping(now);
-    return own.leader_asked_at() < call.attempt.sent_at || own.reported_leader() == current.id;
+    return own.leader_asked_at() < call.attempt().sent_at || own.reported_leader() == current.id;
   }
   if (nodes.leader() != nullptr && nodes.leader() != &current) return false;
   Node* witness = nodes.Choose(/*wants_leader=*/true, &current, now, current.bit());

@@ -49,10 +49,11 @@ const Node* LearnFromRefusal(NodeTable& nodes, Node& node, const Error& refusal,
   return nullptr;
 }
 
-void SuspectSilentNode(NodeTable& nodes, Connection& connection, TimePoint now) {
-  connection.Ping(now);  // a connection with only watches has not checked itself yet
-  Node* node = nodes.FindConnection(connection);
-  if (node != nullptr) nodes.OnSilent(*node, now + kSuspicionTime);
+// Only a read shows which levels the node cannot serve.
+void SuspectSilentNode(NodeTable& nodes, const CallAttempt& attempt, TimePoint now) {
+  attempt.connection->Ping(now);  // a connection with only watches has not checked itself yet
+  const Call& call = *attempt.call;
+  nodes.OnSilent(*attempt.node, call.is_read() ? call.read.level : kStrong, now + kSuspicionTime);
 }
 
 void LearnFromWrite(NodeTable& nodes, const Connection& connection) {

@@ -9,7 +9,7 @@ namespace quorate::internal {
 
 // Returns the leader that the refusal names, or null.
 const Node* LearnFromRefusal(NodeTable& nodes, Node& node, const Error& refusal, TimePoint now);
-void SuspectSilentNode(NodeTable& nodes, Connection& connection, TimePoint now);
+void SuspectSilentNode(NodeTable& nodes, const CallAttempt& attempt, TimePoint now);
 
 // Successful replies that show which node leads.
 void LearnFromWrite(NodeTable& nodes, const Connection& connection);

@@ -1,11 +1,10 @@
 #include "client/core/read_racer.h"
 
 #include <algorithm>
-#include <memory>
 #include <variant>
 
 #include "client/common/situation.h"
-#include "client/core/rival_attempts.h"
+#include "client/core/attempt.h"
 
 namespace quorate::internal {
 
@@ -48,18 +47,18 @@ bool IsCount(const Call& call) {
 bool HasExcuse(const Call& call) {
   const Node& node = *call.route.last_node;
   // A call whose node is ready waits for other endpoints, as it would at any node.
-  if (!call.in_flight()) {
+  if (call.connecting()) {
     return node.connection == nullptr || node.ready() || node.connection->signing_in();
   }
   const Connection& connection = call.connection();
   if (connection.silent()) return false;
-  return (IsCount(call) && !node.lagging) || connection.IsReceiving();
+  return (IsCount(call) && !node.health.lagging()) || connection.IsReceiving();
 }
 
 TimePoint WaitingSince(const Call& call) {
-  const TimePoint raced = call.route.race != nullptr ? call.route.race->extended : TimePoint{};
-  if (!call.in_flight()) return std::max(raced, call.times.started);
-  return std::max({raced, call.attempt.sent_at, call.connection().last_transfer()});
+  const TimePoint since = call.route.waiting_since;
+  if (call.connecting()) return since;
+  return std::max({since, call.attempt().sent_at, call.connection().last_transfer()});
 }
 
 // One node may be known by two addresses.
@@ -68,22 +67,21 @@ bool IsSameMember(const Node& one, const Node& other) {
 }
 
 bool IsAwaiting(const Call& call, const Node& node) {
-  const auto is_there = [&](const RivalAttempt& rival) { return IsSameMember(*rival.node, node); };
-  return IsSameMember(*call.route.last_node, node) ||
-         (HasRivals(call) && std::ranges::any_of(call.route.race->rivals, is_there));
+  const auto is_there = [&](const CallAttempt& one) { return IsSameMember(*one.node, node); };
+  return IsSameMember(*call.route.last_node, node) || call.attempts.Find(is_there) != nullptr;
 }
 
 // A call that waits for its first handshake moves only to an open connection, because further
 // handshakes would prolong a storm of them. A second node may be behind the same slow link as the
 // first.
 bool IsWorthReaching(const Call& call, const Node& node) {
-  return !call.connecting() || node.ready() || (HasRivals(call) && node.connection == nullptr);
+  return !call.connecting() || node.ready() || (call.in_flight() && node.connection == nullptr);
 }
 
 }  // namespace
 
 std::uint64_t ReadRacer::UnsuitableNodes(const Call& call) const {
-  std::uint64_t unsuitable = call.route.corrupt;
+  std::uint64_t unsuitable = call.route.unable;
   for (const auto& node : nodes_.nodes()) {
     const bool unavailable = node->denied() || node->founding || !IsWorthReaching(call, *node);
     if (unavailable || IsAwaiting(call, *node)) unsuitable |= node->bit();
@@ -96,6 +94,8 @@ Node* ReadRacer::ChooseExcept(const Call& call, std::uint64_t avoid, TimePoint n
     return node != nullptr && (avoid & node->bit()) == 0 && nodes_.Usable(*node, now);
   };
   if (call.wants_leader() && allowed(nodes_.leader())) return nodes_.leader();
+  Node* own = selector_.OwnNodeFor(call.read.level, now);
+  if (own != nullptr && (avoid & own->bit()) == 0) return own;
   if (Node* nearest = selector_.NearestExcept(avoid, now)) return nearest;
   Node* unmeasured = nullptr;
   for (const auto& node : nodes_.nodes()) {
@@ -116,12 +116,13 @@ Node* ReadRacer::ChooseRival(const Call& call, TimePoint now) const {
 TimePoint ReadRacer::DueTime(const Call& call, const Node& other) const {
   const Node& node = *call.route.last_node;
   const TimePoint since = WaitingSince(call);
-  const bool follows = node.outrun && since <= node.outrun_at && !other.lagging &&
-                       call.route.race == nullptr && limiter_.last_slow_read() < since;
+  const bool follows = node.health.outrun() && since <= node.health.failed_at() &&
+                       !other.health.lagging() && call.route.raced_from == nullptr &&
+                       limiter_.last_slow_read() < since;
   const nanoseconds usual = UsualReadTime(node, other);
   if (follows) return since + usual;
-  return since +
-         limiter_.Delay(usual) * (HasRivals(call) && call.in_flight() ? kFurtherNodeFactor : 1);
+  const bool has_asked_two = call.attempts.has_several() && !call.connecting();
+  return since + limiter_.Delay(usual) * (has_asked_two ? kFurtherNodeFactor : 1);
 }
 
 ReadRacer::Plan ReadRacer::StartIfDue(Call& call, TimePoint now) {
@@ -133,23 +134,24 @@ ReadRacer::Plan ReadRacer::StartIfDue(Call& call, TimePoint now) {
   }
   if (HasExcuse(call)) return {.next_check = later};
   QUORATE_CLIENT_SITUATION("client-read-raced");
-  std::unique_ptr<Race>& race = call.route.race;
-  if (race == nullptr) race = std::make_unique<Race>(Race{.first = call.route.last_node});
-  race->extended = now;
+  if (call.route.raced_from == nullptr) call.route.raced_from = call.route.last_node;
+  call.route.waiting_since = now;
   limiter_.OnRaceStarted(now);
-  SetAttemptAside(call);
   return {.node = other};
 }
 
-Node* ReadRacer::OnLateAnswer(Call& call, TimePoint now) {
-  const Node& node = *call.route.last_node;
-  const nanoseconds took = now - call.attempt.sent_at;
+Node* ReadRacer::OnLateAnswer(const CallAttempt& attempt, TimePoint now) {
+  Call& call = *attempt.call;
+  Node& node = *attempt.node;
+  const nanoseconds took = now - attempt.sent_at;
   const nanoseconds usual = UsualReadTime(node, node);
   if (!IsCount(call)) limiter_.OnReadEnded(took, usual, now);
-  if (call.route.race == nullptr) return nullptr;
+  Node* const first = call.route.raced_from;
+  if (first == nullptr) return nullptr;
   if (!IsCount(call)) limiter_.OnRaceWasSlow(took, usual);
-  AbandonRivals(call, ErrorCode::kCancelled, "another node answered first");
-  Node* const first = call.route.race->first;
+  AbandonOtherAttempts(attempt, ErrorCode::kCancelled, "another node answered first");
+  call.SetUnrouted();
+  call.route.last_node = &node;
   if (IsSameMember(*first, node)) return nullptr;
   QUORATE_CLIENT_SITUATION("client-race-won");
   limiter_.OnRaceWon();
@@ -157,14 +159,14 @@ Node* ReadRacer::OnLateAnswer(Call& call, TimePoint now) {
 }
 
 // This costs no request, so it also leaves a sick node while the limiter allows no race in time.
-Node* ReadRacer::OnTimedOut(const Call& call, TimePoint now) {
-  Node& node = call.route.race != nullptr ? *call.route.race->first : *call.route.last_node;
+Node* ReadRacer::OnTimedOut(const CallAttempt& attempt, TimePoint now) {
+  const Call& call = *attempt.call;
+  const bool raced = call.route.raced_from != nullptr;
+  Node& node = raced ? *call.route.raced_from : *attempt.node;
   const Node* const other = ChooseRival(call, now);
   const nanoseconds usual = UsualReadTime(node, other != nullptr ? *other : node);
-  const nanoseconds waited = now - call.attempt.sent_at;
-  if (call.route.race == nullptr && (other == nullptr || waited < usual || IsCount(call))) {
-    return nullptr;
-  }
+  const nanoseconds waited = now - attempt.sent_at;
+  if (!raced && (other == nullptr || waited < usual || IsCount(call))) return nullptr;
   limiter_.OnReadEnded(waited, usual, now);
   return &node;
 }

@@ -28,26 +28,27 @@ class ReadRacer {
   ReadRacer(const NodeTable& nodes, const NodeSelector& selector)
       : nodes_(nodes), selector_(selector) {}
 
-  // The call waits for a reply or a handshake. If the plan names a node, the call's attempt has
-  // been set aside, and the caller must send it to that node.
+  // The call waits for a reply or a handshake. If the plan names a node, the caller must add an
+  // attempt there.
   Plan StartIfDue(Call& call, TimePoint now);
 
-  // The call's current attempt has succeeded. These two return the node that has proved to be too
-  // slow, or null.
-  Node* OnAnswered(Call& call, TimePoint now) {
-    const auto took = now - call.attempt.sent_at;
-    if (call.route.race != nullptr || took >= kMinRaceDelay) return OnLateAnswer(call, now);
+  // These two return the node that has proved to be too slow, or null. A valid answer ends the
+  // other attempts of its call.
+  Node* OnAnswered(const CallAttempt& attempt, TimePoint now) {
+    const auto took = now - attempt.sent_at;
+    const bool raced = attempt.call->route.raced_from != nullptr;
+    if (raced || took >= kMinRaceDelay) return OnLateAnswer(attempt, now);
     limiter_.OnReadEnded(took, kMinRaceDelay, now);
     return nullptr;
   }
-  // The call or its SLA step has run out of time at RouteProgress::last_node.
-  Node* OnTimedOut(const Call& call, TimePoint now);
+  // The call or its SLA step has run out of time, and this was its latest attempt.
+  Node* OnTimedOut(const CallAttempt& attempt, TimePoint now);
 
   // Whether all recent reads were answered promptly, by some node.
   bool is_calm(TimePoint now) const { return limiter_.is_calm(now); }
 
  private:
-  Node* OnLateAnswer(Call& call, TimePoint now);
+  Node* OnLateAnswer(const CallAttempt& attempt, TimePoint now);
   std::uint64_t UnsuitableNodes(const Call& call) const;
   Node* ChooseExcept(const Call& call, std::uint64_t avoid, TimePoint now) const;
   Node* ChooseRival(const Call& call, TimePoint now) const;

@@ -1,10 +1,13 @@
 #include "client/core/watch_router.h"
 
 #include <algorithm>
+#include <functional>
 #include <string>
 #include <utility>
+#include <variant>
 
 #include "client/common/situation.h"
+#include "client/core/attempt.h"
 #include "client/core/call_errors.h"
 
 namespace quorate::internal {
@@ -15,11 +18,10 @@ namespace {
 
 // While all nodes are stale, a client probes each of them at most this often for all its watches.
 constexpr milliseconds kStaleProbeInterval{1000};
-// Watches return to a nearer node that was stale or outrun only after this time.
+// Watches return to a nearer node that was stale or has failed a read only after this time.
 constexpr milliseconds kStaleNodePause{30'000};
-// A node that sends other replies counts as silent only when a watch is overdue by this much,
-// and no transfer is under way.
-constexpr milliseconds kBusyNodeGrace{15'000};
+// Bounds the entries of callers that never ask again.
+constexpr std::size_t kMaxSlowPages = 100'000;
 // The time between two rounds in search of a node that still has the history.
 constexpr milliseconds kHistoryPollInterval{500};
 
@@ -27,22 +29,20 @@ constexpr milliseconds kHistoryPollInterval{500};
 std::uint64_t RecentlyStale(const NodeTable& nodes, milliseconds max_age, TimePoint now) {
   std::uint64_t stale = 0;
   for (const auto& node : nodes.nodes()) {
-    if (node->watch_age > max_age && now < node->watched_at + kStaleProbeInterval) {
-      stale |= node->bit();
-    }
+    if (node->health.WasStaleAfter(now - kStaleProbeInterval, max_age)) stale |= node->bit();
   }
   return stale;
 }
 
 bool MayReturnTo(const Node& node, milliseconds max_age, TimePoint now) {
-  if (node.lagging || now < node.outrun_at + kStaleNodePause) return false;
-  return node.watch_age <= max_age || now >= node.watched_at + kStaleNodePause;
+  if (node.health.lagging() || now < node.health.failed_at() + kStaleNodePause) return false;
+  return !node.health.WasStaleAfter(now - kStaleNodePause, max_age);
 }
 
-// If a second live node is overdue too, the page may be slow to read from disk. A watch that left
-// each node in turn would then never receive it.
-bool IsPageSlowEverywhere(const Call& call) {
-  return call.watch().had_overdue_node() && !call.watch().has_page() && !call.connection().silent();
+std::size_t HashOfPage(const Call& call) {
+  const Range& range = std::get<WatchRequest>(call.request).range;
+  const std::string position = std::to_string(call.watch().from().value_or(Token()).index);
+  return std::hash<std::string>()(position + ' ' + range.first + ' ' + range.last);
 }
 
 // The text has no current figures, so that it changes only when the cause does.
@@ -64,20 +64,19 @@ std::string DescribeStaleWatch(const Call& call, const WatchState& watch) {
 }  // namespace
 
 bool WatchRouter::ShouldLeave(const Node& node, TimePoint now) {
-  const Node* nearest = node.lagging ? selector_.Nearest(now) : nullptr;
-  return nearest != nullptr && !nearest->lagging;
+  const Node* nearest = node.health.lagging() ? selector_.Nearest(now) : nullptr;
+  return nearest != nullptr && nearest->RankAt(now) == NodeRank::kHealthy;
 }
 
 // `watch_node_` must be usable.
 Node& WatchRouter::ChooseFirst(milliseconds max_age, TimePoint now) {
   Node* nearest = selector_.Nearest(now);
-  if (ShouldLeave(*watch_node_, now)) {
-    displaced_ = true;
-    return *nearest;
-  }
+  if (ShouldLeave(*watch_node_, now)) return *nearest;
   if (nearest == nullptr || !MayReturnTo(*nearest, max_age, now)) return *watch_node_;
-  if (nearest == watch_node_ && !selector_.is_displaced()) displaced_ = false;
-  const bool move = displaced_ || NodeSelector::IsClearlyNearer(*nearest, *watch_node_);
+  // No watch has been there since the pause that followed its last failed read.
+  const bool was_left =
+      nearest->health.watched_at() < nearest->health.failed_at() + kStaleNodePause;
+  const bool move = was_left || NodeSelector::IsClearlyNearer(*nearest, *watch_node_);
   return move ? *nearest : *watch_node_;
 }
 
@@ -106,6 +105,7 @@ void WatchRouter::Route(Call& call, TimePoint now) {
     return host_.CompleteWatch(call, watch.TakePage(now));
   }
   const bool first = route.asked == 0;
+  if (!slow_pages_.empty() && !call.was_sent()) RecallSlowPage(call);
   watch.PrepareRequest(/*probe=*/!first, now);
   if (call.pinned()) {
     return first && !watch.Overdue(now) ? host_.RoutePinned(call, now) : EndRound(call, now);
@@ -116,12 +116,12 @@ void WatchRouter::Route(Call& call, TimePoint now) {
   host_.RouteTo(call, *node, now);
 }
 
-void WatchRouter::OnReply(Call& call, WatchReply reply, TimePoint now) {
+void WatchRouter::OnReply(const CallAttempt& ended, WatchReply reply, TimePoint now) {
+  Call& call = *ended.call;
   WatchState& watch = call.watch();
-  Node& node = *call.route.last_node;
-  node.watch_age = AgeOf(reply.page);
-  node.watched_at = now;
-  const WatchState::Next next = watch.OnReply(std::move(reply), now - call.attempt.sent_at, now);
+  Node& node = *ended.node;
+  node.health.OnWatched(AgeOf(reply.page), now);
+  const WatchState::Next next = watch.OnReply(std::move(reply), now - ended.sent_at, now);
   if (next == WatchState::Next::kAnotherNode) return Route(call, now);
   if (!call.pinned()) watch_node_ = &node;
   if (next == WatchState::Next::kDeliver) return host_.CompleteWatch(call, watch.TakePage(now));
@@ -129,31 +129,25 @@ void WatchRouter::OnReply(Call& call, WatchReply reply, TimePoint now) {
   Route(call, now);
 }
 
-// Other replies on the connection show that the node is only busy, or that the link is slow.
-void WatchRouter::OnOverdue(Call& call, TimePoint now) {
-  const WatchState& watch = call.watch();
-  if (!call.pinned() && !watch.has_page() && ShouldLeave(*call.route.last_node, now)) {
-    QUORATE_CLIENT_SITUATION("client-watch-lagging-node");
-    call.connection().Release(call);
-    RestartRound(call);
-    return Route(call, now);
+bool WatchRouter::FollowReads(Call& call, TimePoint now) {
+  if (call.pinned() || call.watch().has_page() || !ShouldLeave(*call.attempt().node, now)) {
+    return false;
   }
-  const TimePoint due =
-      call.attempt.sent_at + watch.hold() + call.route.last_node->round_trip.value();
-  const TimePoint last_sign = std::max(due, call.connection().last_received());
-  const TimePoint silent_at = std::max(std::min(last_sign + watch.grace(), due + kBusyNodeGrace),
-                                       call.connection().last_transfer() + watch.grace());
-  if (now < silent_at) return scheduler_.WakeAt(call, silent_at);
-  if (now < due + kBusyNodeGrace && IsPageSlowEverywhere(call)) {
-    return scheduler_.WakeAt(call, now + watch.grace());
-  }
-  call.watch().OnNodeOverdue();
-  Node& node = *call.route.last_node;
-  node.watch_age = std::chrono::microseconds::max();
-  node.watched_at = now;
-  QUORATE_CLIENT_SITUATION("client-watch-silent-node");
-  host_.LeaveSilentNode(call, now);
+  QUORATE_CLIENT_SITUATION("client-watch-lagging-node");
+  AbandonAttempts(call);
+  RestartRound(call);
   Route(call, now);
+  return true;
+}
+
+void WatchRouter::RememberSlowPage(const Call& call) {
+  if (slow_pages_.size() >= kMaxSlowPages) slow_pages_.clear();
+  slow_pages_[HashOfPage(call)] = call.watch().patience();
+}
+
+void WatchRouter::RecallSlowPage(Call& call) {
+  if (const auto entry = slow_pages_.extract(HashOfPage(call)))
+    call.watch().ResumeWith(entry.mapped());
 }
 
 void WatchRouter::RestartRound(Call& call) {
@@ -186,6 +180,7 @@ void WatchRouter::EndRound(Call& call, TimePoint now) {
 
 void WatchRouter::CompleteStale(Call& call, TimePoint now) {
   WatchState& watch = call.watch();
+  if (watch.patience().count() > 0) RememberSlowPage(call);
   std::string trouble = DescribeStaleWatch(call, watch);
   ChangePage page = watch.TakePage(now);
   QUORATE_CLIENT_SITUATION("client-watch-trouble");

@@ -4,6 +4,8 @@
 #pragma once
 
 #include <chrono>
+#include <cstddef>
+#include <map>
 
 #include "client/call/call.h"
 #include "client/call/watch_state.h"
@@ -25,8 +27,6 @@ class WatchRouter {
     virtual void RouteTo(Call& call, Node& node, TimePoint now) = 0;
     virtual void RoutePinned(Call& call, TimePoint now) = 0;
     virtual void OnNoNodeAvailable(Call& call, TimePoint now) = 0;
-    // Stops waiting for the call's attempt, and suspects its node.
-    virtual void LeaveSilentNode(Call& call, TimePoint now) = 0;
     virtual void Fail(Call& call, Error error) = 0;
     virtual void CompleteWatch(Call& call, ChangePage page) = 0;
   };
@@ -36,15 +36,17 @@ class WatchRouter {
       : nodes_(nodes), selector_(selector), scheduler_(scheduler), host_(host) {}
 
   void Route(Call& call, TimePoint now);
-  // A node has answered the call, which has been released from its connection.
-  void OnReply(Call& call, WatchReply reply, TimePoint now);
-  // The call is in flight, and its reply is late or its node has been found to lag.
-  void OnOverdue(Call& call, TimePoint now);
+  // A node has answered the attempt, which has been released from its connection.
+  void OnReply(const CallAttempt& ended, WatchReply reply, TimePoint now);
+  // Moves a call in flight if reads have found its node to lag, and returns whether it did.
+  bool FollowReads(Call& call, TimePoint now);
 
  private:
   bool ShouldLeave(const Node& node, TimePoint now);
   Node& ChooseFirst(std::chrono::milliseconds max_age, TimePoint now);
   Node* Choose(const Call& call, TimePoint now);
+  void RememberSlowPage(const Call& call);
+  void RecallSlowPage(Call& call);
   void RestartRound(Call& call);
   void EndRound(Call& call, TimePoint now);
   void CompleteStale(Call& call, TimePoint now);
@@ -54,7 +56,9 @@ class WatchRouter {
   CallScheduler& scheduler_;
   Host& host_;
   Node* watch_node_ = nullptr;  // where watches that are not pinned ask first
-  bool displaced_ = false;      // they have left a lagging node, and will return to the nearest
+  // A call reports trouble in time, even if its page is only slow. The caller's next call for that
+  // page takes its entry, and waits longer. An entry changes nothing else, so it may be outdated.
+  std::map<std::size_t, std::chrono::milliseconds> slow_pages_;  // by a hash of range and position
 };
 
 }  // namespace quorate::internal

@@ -247,45 +247,48 @@ bool Connection::TakeHello(const wire::Frame& frame) {
 
 // Requests.
 
-void Connection::Send(Call& call, Codec& codec, std::uint32_t deadline_ms) {
+void Connection::Send(CallAttempt& attempt, Codec& codec, std::uint32_t deadline_ms) {
+  const Call& call = *attempt.call;
   if (free_slots_.empty()) {
     free_slots_.push_back(static_cast<std::uint32_t>(slots_.size()));
     slots_.emplace_back();
   }
   const std::uint32_t at = free_slots_.back();
   free_slots_.pop_back();
-  slots_[at].call = &call;
-  call.SetInFlight(*this);
-  call.attempt.frame_id = (std::uint64_t{slots_[at].generation} << 32) | at;
+  slots_[at].attempt = &attempt;
+  attempt.connection = this;
+  attempt.frame_id = (std::uint64_t{slots_[at].generation} << 32) | at;
   const std::size_t before = out_.size();
-  codec.AppendRequest(out_, call.attempt.frame_id, call, deadline_ms);
+  codec.AppendRequest(out_, attempt.frame_id, call, deadline_ms);
   stream_queued_ += out_.size() - before;
-  call.attempt.stream_end = stream_queued_;
+  attempt.stream_end = stream_queued_;
   pending_bytes_ += call.counted_bytes;
   if (!call.is(kRefreshMembers)) {
-    last_used_ = call.attempt.sent_at;
+    last_used_ = attempt.sent_at;
     settings_.purpose = Purpose::kRequests;
   }
   if (!call.is_watch()) {  // a node may hold a watch for long
     ++awaited_replies_;
-    ExpectReply(call.attempt.sent_at);
+    ExpectReply(attempt.sent_at);
   }
   ScheduleFlush();
 }
 
-void Connection::Release(Call& call) {
-  Slot& slot = slots_[SlotOf(call.attempt.frame_id)];
-  slot.call = nullptr;
+void Connection::Release(const CallAttempt& attempt) {
+  Call& call = *attempt.call;
+  Slot& slot = slots_[SlotOf(attempt.frame_id)];
+  slot.attempt = nullptr;
   if (++slot.generation == 0) slot.generation = 1;
-  free_slots_.push_back(SlotOf(call.attempt.frame_id));
+  free_slots_.push_back(SlotOf(attempt.frame_id));
   pending_bytes_ -= call.counted_bytes;
   if (!call.is_watch()) --awaited_replies_;
-  call.SetUnrouted();
+  call.attempts.Remove(attempt);
 }
 
-void Connection::Abandon(Call& call) {
-  if (call.opens_cursor() || call.leaves_silent_node()) cursors_.OnAbandoned(call.attempt.frame_id);
-  Release(call);
+void Connection::Abandon(const CallAttempt& attempt) {
+  const Call& call = *attempt.call;
+  if (call.opens_cursor() || call.leaves_silent_node()) cursors_.OnAbandoned(attempt.frame_id);
+  Release(attempt);
 }
 
 void Connection::CloseCursor(std::uint64_t id_at_node) {
@@ -299,12 +302,12 @@ void Connection::CloseCursor(std::uint64_t id_at_node) {
   ScheduleFlush();
 }
 
-std::vector<Call*> Connection::Pending() const {
-  std::vector<Call*> calls;
+std::vector<CallAttempt*> Connection::Pending() const {
+  std::vector<CallAttempt*> attempts;
   for (const Slot& slot : slots_) {
-    if (slot.call != nullptr) calls.push_back(slot.call);
+    if (slot.attempt != nullptr) attempts.push_back(slot.attempt);
   }
-  return calls;
+  return attempts;
 }
 
 // Pings and silence.
@@ -385,12 +388,13 @@ bool Connection::IsReceiving() const {
 bool Connection::ShouldAwaitRetransmission() const {
   if (!silent() || SeemsDead(wanted_at_)) return false;
   bool saves_write = false;
-  for (const Call* call : Pending()) {
+  for (const CallAttempt* attempt : Pending()) {
+    const Call* call = attempt->call;
     if (!call->is_write()) continue;
     if (call->write.session != nullptr || call->is(kOpenSession) || call->repeatable())
       return false;
     // Later writes do not count, because a stream of them would prolong the wait.
-    const bool precedes_probe = !SeemsDead(call->attempt.sent_at + kProbeHeadStart);
+    const bool precedes_probe = !SeemsDead(attempt->sent_at + kProbeHeadStart);
     saves_write = saves_write || (precedes_probe && SeemsDead(call->times.deadline));
   }
   return saves_write;
@@ -511,11 +515,11 @@ bool Connection::TakeFrames() {
 
 bool Connection::TakeReply(const wire::Frame& frame) {
   const std::uint32_t at = SlotOf(frame.request_id);
-  const bool known = at < slots_.size() && slots_[at].call != nullptr &&
+  const bool known = at < slots_.size() && slots_[at].attempt != nullptr &&
                      slots_[at].generation == GenerationOf(frame.request_id);
   const bool sound = (frame.flags & wire::kFlagReply) != 0 &&
-                     (!known || frame.type == slots_[at].call->operation.type);
-  if (!sound || (known && !owner_.OnReply(*this, *slots_[at].call, frame))) {
+                     (!known || frame.type == slots_[at].attempt->call->operation.type);
+  if (!sound || (known && !owner_.OnReply(*slots_[at].attempt, frame))) {
     Break(ErrorCode::kConnectionLost, "sent a malformed reply");
     return false;
   }

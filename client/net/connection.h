@@ -64,10 +64,10 @@ class ConnectionOwner {
   virtual void OnSilent(Connection& connection) = 0;
   // The node has announced a change of the members or of their addresses.
   virtual void OnMemberNotice(const wire::HelloReply& notice) = 0;
-  // An answer to `call`, which is still pending: whoever takes the answer releases it. False:
-  // malformed, the connection breaks.
-  virtual bool OnReply(Connection& connection, Call& call, const wire::Frame& frame) = 0;
-  // It broke, or never became ready. Its pending calls are still there to be taken.
+  // The reply to a pending attempt, which the owner must release. Returns false if the reply is
+  // malformed, and the connection then breaks.
+  virtual bool OnReply(CallAttempt& attempt, const wire::Frame& frame) = 0;
+  // It broke, or never became ready. Its pending attempts are still there to be taken.
   virtual void OnBroken(Connection& connection, const Breakage& breakage) = 0;
 };
 
@@ -152,26 +152,26 @@ class Connection : public std::enable_shared_from_this<Connection> {
 
   // Ready connections only. The request leaves with all others of this pass of the loop, in one
   // write.
-  void Send(Call& call, Codec& codec, std::uint32_t deadline_ms);
-  // Forgets a pending call: a reply that comes later is dropped. Its frame still leaves, so that a
-  // write released from a connection that lives on may yet be executed.
-  void Release(Call& call);
-  // Releases a call that has no reply. If that names a cursor which nobody can use, it is closed.
-  void Abandon(Call& call);
+  void Send(CallAttempt& attempt, Codec& codec, std::uint32_t deadline_ms);
+  // Removes a pending attempt from its call, and drops any later reply. Its frame still leaves, so
+  // a write that is released from an open connection may yet be executed.
+  void Release(const CallAttempt& attempt);
+  // Releases an attempt without a reply. If that names a cursor which nobody can use, it is closed.
+  void Abandon(const CallAttempt& attempt);
   // Frees the place of a scan that nobody will continue. Does nothing for 0.
   void CloseCursor(std::uint64_t id_at_node);
   // Hands what is queued to the socket now, as far as that takes it.
   void Flush();
-  std::vector<Call*> Pending() const;
+  std::vector<CallAttempt*> Pending() const;
   // Whether the whole request may have left, if the connection ends now: what is still queued dies
   // with it, and a node cannot execute part of one.
-  bool MaybeSent(const Call& call) const { return call.attempt.stream_end <= stream_handed_over_; }
+  bool MaybeSent(const CallAttempt& attempt) const { return attempt.stream_end <= stream_handed_over_; }
 
  private:
   enum class State { kDialling, kHello, kReady, kBroken };
 
   struct Slot {
-    Call* call = nullptr;
+    CallAttempt* attempt = nullptr;
     std::uint32_t generation = 1;  // so that the late reply to an abandoned request is told apart
   };
 

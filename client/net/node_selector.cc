@@ -42,6 +42,13 @@ bool NodeSelector::IsCandidate(const Node& node, TimePoint now) const {
   return node.round_trip.known() && !node.founding && nodes_.Usable(node, now);
 }
 
+// A node that is joining gets a new handshake from the read, which shows whether it has finished.
+bool NodeSelector::MayServe(const Node& node, const Level& level, TimePoint now) const {
+  const bool open = node.connection != nullptr && !node.founding;
+  const bool reachable = open ? !node.connection->silent() : node.retry_at <= now;
+  return reachable && node.health.MayMeet(level, now) && nodes_.InUse(node);
+}
+
 bool NodeSelector::IsClearlyNearer(const Node& node, const Node& current) {
   const nanoseconds time = current.round_trip.value();
   return time - node.round_trip.value() > RequiredGain(current, time, node);
@@ -51,15 +58,15 @@ Node* NodeSelector::NearestExcept(std::uint64_t avoid, TimePoint now) const {
   const auto allowed = [&](const Node& node) {
     return (avoid & node.bit()) == 0 && IsCandidate(node, now);
   };
-  const auto rank = [](const Node& node) {
-    return std::pair(node.lagging, node.round_trip.value());
+  const auto rank = [now](const Node& node) {
+    return std::pair(node.RankAt(now), node.round_trip.value());
   };
   Node* best = nullptr;
   for (const auto& node : nodes_.nodes()) {
     if (allowed(*node) && (best == nullptr || rank(*node) < rank(*best))) best = node.get();
   }
   if (best == nullptr) return nullptr;
-  const auto limit = std::pair(best->lagging, best->round_trip.value() + kEquallyNear);
+  const auto limit = std::pair(best->RankAt(now), best->round_trip.value() + kEquallyNear);
   for (const auto& node : nodes_.nodes()) {
     if (allowed(*node) && rank(*node) <= limit && node->lot < best->lot) best = node.get();
   }
@@ -68,8 +75,8 @@ Node* NodeSelector::NearestExcept(std::uint64_t avoid, TimePoint now) const {
 
 // The first dials of a client finish in the order of distance. A later one of them can still win
 // the draw, or all clients of a site would use the same node.
-bool NodeSelector::ShouldReplaceNearest(const Node& best) const {
-  if (best.lagging != nearest_->lagging) return nearest_->lagging;
+bool NodeSelector::ShouldReplaceNearest(const Node& best, TimePoint now) const {
+  if (best.RankAt(now) != nearest_->RankAt(now)) return best.RankAt(now) < nearest_->RankAt(now);
   const bool drawn = best.ready() && best.connection->spare() && best.lot < nearest_->lot;
   return drawn || IsClearlyNearer(best, *nearest_);
 }
@@ -79,26 +86,28 @@ Node* NodeSelector::Nearest(TimePoint now) {
   if (usable && nearest_as_of_ == nodes_.revision()) return nearest_;
   nearest_as_of_ = nodes_.revision();
   Node* best = NearestExcept(0, now);
-  if (!usable || (best != nullptr && ShouldReplaceNearest(*best))) {
-    if (home_ == nullptr && nearest_ != nullptr && nearest_->outrun) home_ = nearest_;
+  if (!usable || (best != nullptr && ShouldReplaceNearest(*best, now))) {
+    if (home_ == nullptr && nearest_ != nullptr && nearest_->health.outrun()) home_ = nearest_;
     nearest_ = best;
   }
+  if (own_ != nullptr) home_ = own_;
   if (home_ != nullptr) ReturnHome(now);
   return nearest_;
 }
 
 // A healthy node loses a race now and then. Without the return, equally near nodes would not keep
-// their shares of the clients, and a gateway would leave its own node for good.
+// their shares of the clients.
 void NodeSelector::ReturnHome(TimePoint now) {
-  const bool recovered = IsCandidate(*home_, now) && !home_->lagging;
-  if (recovered && (nearest_ == nullptr || !IsClearlyNearer(*nearest_, *home_))) nearest_ = home_;
+  const bool recovered = IsCandidate(*home_, now) && !home_->health.lagging();
+  const bool is_near = home_ == own_ || nearest_ == nullptr || !IsClearlyNearer(*nearest_, *home_);
+  if (recovered && is_near) nearest_ = home_;
   if (nearest_ == home_ || home_->former) home_ = nullptr;
 }
 
 Node* NodeSelector::ChooseFollower(const Node& leader, TimePoint now) const {
   const auto confirms = [&](const Node* node) {
-    return node != nullptr && node->id != leader.id && node->confirmation && !node->lagging &&
-           IsCandidate(*node, now);
+    return node != nullptr && node->id != leader.id && node->confirmation &&
+           !node->health.lagging() && IsCandidate(*node, now);
   };
   Node* const current = confirms(follower_) ? follower_ : nullptr;
   Node* best = confirms(nearest_) ? nearest_ : nullptr;
@@ -132,8 +141,8 @@ Node* NodeSelector::FollowerForStrongRead(TimePoint now) {
 
 bool NodeSelector::CouldImprove(TimePoint now) {
   const Node* nearest = Nearest(now);
-  if (nearest == nullptr || nearest->lagging || HasDistantPeers(*nearest)) return true;
-  if (is_displaced()) return true;
+  if (nearest == nullptr || nearest->health.lagging() || HasDistantPeers(*nearest)) return true;
+  if (home_ != nullptr) return true;
   const nanoseconds time = nearest->round_trip.value();
   return time > RequiredGain(*nearest, time, *nearest);
 }

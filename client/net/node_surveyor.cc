@@ -20,7 +20,7 @@ constexpr seconds kMaxIdleTime{60};
 constexpr seconds kMaxIdleTimeAfterFailure{5};
 
 bool HasFailed(const Node& node) {
-  return !node.round_trip.known() || node.lagging;
+  return !node.round_trip.known() || node.health.lagging();
 }
 
 bool IsDispensable(const Node& node, bool leads, TimePoint now) {

@@ -37,7 +37,7 @@ class SilenceProbe final : private ConnectionOwner {
   void OnReady(Connection&) override {}
   void OnSilent(Connection&) override {}
   void OnMemberNotice(const wire::HelloReply&) override {}
-  bool OnReply(Connection&, Call&, const wire::Frame&) override { return false; }
+  bool OnReply(CallAttempt&, const wire::Frame&) override { return false; }
 
   const Strand strand_;
   std::weak_ptr<void> guard_;

@@ -84,6 +84,12 @@ bool IsSimulated() {
 class TwoNodes : public ::testing::Test {
  protected:
   Options ClientOptions() const { return At({first_.address()}).Timeout(60s); }
+  // As in a node's HTTP and etcd ports.
+  Options PortOptions() const {
+    Options options = ClientOptions().Gateway().SessionGuarantees(false);
+    options.member_address = [](std::uint64_t /*member*/) { return std::string(); };
+    return options;
+  }
   void Serve(Script first, Script second) {
     first_.SetScript(Alive(std::move(first)));
     second_.SetScript(Alive(std::move(second)));
@@ -262,6 +268,44 @@ TEST_F(TwoNodes, AnEventualReadNeedsNoStateThatAnotherNodeHasShown) {
   EXPECT_EQ(client.Get("k", {.level = kEventual}).value().certificate.applied_index, 9U);
 }
 
+TEST_F(TwoNodes, APortAsksAnotherNodeOnlyForWhatItsOwnLacks) {
+  if (!IsSimulated()) GTEST_SKIP() << "the own node must answer within 10 ms";
+  Serve(
+      [&](FakeSession& session, const FakeRequest& request) {
+        if (request.get().freshness().token().index() > 9) ++noted_;
+        StuckAt(1, 9)(session, request);
+      },
+      StuckAt(2, 20));
+  Client client(PortOptions());
+  for (int i = 0; i < 20; ++i) {
+    EXPECT_EQ(NodeOfGet(client, AtLeast({.index = 20})), 2U);
+    EXPECT_EQ(NodeOfGet(client, AtLeast({.index = 9})), 1U);
+    EXPECT_EQ(NodeOfGet(client), 1U);
+  }
+  EXPECT_EQ(noted_, 1U);
+}
+
+TEST_F(TwoNodes, APortLeavesItsOwnNodeDuringEachKindOfFaultAndReturns) {
+  const Script close = [](FakeSession& session, const FakeRequest&) { session.Close(); };
+  for (const Script& fault : {Alive(Silence), Script(Silence), close, Alive(testing::Stale(1)),
+                              Alive(testing::Refuse(wire::SHUTTING_DOWN))}) {
+    for (const Level& level : {kEventual, StaleBy(1s)}) {
+      Serve(Silence, Answer(Success(2, 5)));
+      first_.SetScript(fault);
+      Client client(PortOptions());
+      for (int i = 0; i < 10; ++i, std::this_thread::sleep_for(100ms)) {
+        const testing::Stopwatch watch;
+        EXPECT_EQ(NodeOfGet(client, level), 2U);
+        EXPECT_LT(watch.elapsed(), UpperLimit(50ms));
+      }
+      first_.SetScript(Alive(Answer(Success(1, 5))));
+      const testing::Stopwatch watch;
+      EXPECT_TRUE(Eventually([&] { return NodeOfGet(client, level) == 1; }));
+      EXPECT_LT(watch.elapsed(), UpperLimit(5s));
+    }
+  }
+}
+
 TEST_F(TwoNodes, TheLosersCursorIsClosed) {
   Serve(
       [&](FakeSession& session, const FakeRequest& request) {
@@ -384,6 +428,51 @@ TEST_F(TwoNodes, AWatchWaitsForAPageThatIsSlowAtEveryNode) {
   EXPECT_EQ(page.next.index, 9U);
 }
 
+TEST_F(TwoNodes, AWatchWithoutAnotherNodeReportsASlowPageAndThenWaitsForIt) {
+  second_.Stop();
+  for (const std::uint64_t node : {1U, 0U}) {
+    for (const auto delay : {1500ms, IsSimulated() ? 40'000ms : 2000ms}) {
+      first_.SetScript(Alive(Delayed(delay, MirrorSource(1, 9))));
+      Client client(ClientOptions());
+      const WatchOptions options = WatchOptions().From({.index = 5}).MaxAge(200ms).Node(node);
+      const testing::Stopwatch watch;
+      ChangePage page = client.NextChanges(Range::All(), options).value();
+      EXPECT_NE(page.trouble, "");
+      EXPECT_LT(watch.elapsed(), UpperLimit(400ms));
+      for (int i = 0; i < 3 && page.changes.empty(); ++i) {
+        page = client.NextChanges(Range::All(), options).value();
+      }
+      EXPECT_EQ(page.next.index, 9U);
+    }
+  }
+}
+
+TEST_F(TwoNodes, APinnedWatchKeepsReportingASilentNodeInTime) {
+  Client client(ClientOptions());
+  for (int i = 0; i < 4; ++i) {
+    const testing::Stopwatch watch;
+    const WatchOptions options = WatchOptions().From({.index = 5}).MaxAge(200ms).Node(1);
+    EXPECT_NE(client.NextChanges(Range::All(), options).value().trouble, "");
+    EXPECT_LT(watch.elapsed(), UpperLimit(1s));
+  }
+}
+
+TEST_F(TwoNodes, WatchesReturnToANodeThatReadsHadFoundToLag) {
+  Serve(MirrorSource(1, 9), MirrorSource(2, 9));
+  Client client(ClientOptions());
+  const auto node_of_watch = [&] {
+    return client.NextChanges(Range::All(), WatchOptions().From({.index = 5}))
+        .value()
+        .certificate.node;
+  };
+  ASSERT_EQ(node_of_watch(), 1U);
+  second_.SetScript(Alive(MirrorSource(2, 20)));
+  ASSERT_TRUE(client.Scan(Range::All(), {.level = AtLeast({.index = 20})}));
+  EXPECT_EQ(node_of_watch(), 2U);
+  if (!IsSimulated()) GTEST_SKIP() << "the return takes 30 s";
+  EXPECT_TRUE(Eventually([&] { return std::this_thread::sleep_for(1s), node_of_watch() == 1; }));
+}
+
 // The endpoints are spelled differently from the advertised addresses.
 class NamedEndpoints : public ::testing::Test {
  protected:
@@ -402,6 +491,16 @@ TEST_F(NamedEndpoints, ASilentMinorityDelaysTheFirstCallOnlyBriefly) {
   const testing::Stopwatch watch;
   EXPECT_TRUE(PutBeside(FakeNode({.id = 3, .answer_hello = false}, nullptr)));
   EXPECT_LT(watch.elapsed(), UpperLimit(150ms));
+}
+
+TEST_F(NamedEndpoints, OneSilentEndpointOfTwoFailsNoCall) {
+  const FakeNode silent({.id = 3, .answer_hello = false}, nullptr);
+  for (const auto timeout : {UpperLimit(40ms), UpperLimit(450ms)}) {
+    const Options options = At({one_.address(), silent.address()}).DialTimeout(1h).Timeout(timeout);
+    EXPECT_TRUE(Client(options).Put("k", "v"));
+    EXPECT_TRUE(Client(options).Get("k"));
+    EXPECT_TRUE(Client(options).Get("k", {.level = kEventual}));
+  }
 }
 
 TEST_F(NamedEndpoints, AWriteThatPrecedesALateConflictHasAnUnknownOutcome) {

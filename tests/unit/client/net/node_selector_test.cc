@@ -18,14 +18,16 @@ constexpr TimePoint kNow = TimePoint() + 1h;
 
 // Three nodes, of which node 1 leads.
 struct MeasuredCluster {
-  explicit MeasuredCluster(std::uint64_t seed = 1) : nodes({"a:1", "b:1", "c:1"}, seed) {
+  explicit MeasuredCluster(std::uint64_t seed = 1, std::uint64_t own = 0)
+      : nodes({"a:1", "b:1", "c:1"}, seed), selector(nodes, own != 0 ? &node(own) : nullptr) {
     nodes.Update({.addresses = {{1, "a:1"}, {2, "b:1"}, {3, "c:1"}}, .as_of = 1});
     nodes.SetLeader(&node(1));
   }
 
   Node& node(std::uint64_t id) const { return *nodes.nodes()[id - 1]; }
   void Sample(std::uint64_t id, nanoseconds trip, std::optional<nanoseconds> confirmation = {}) {
-    nodes.OnMeasured(node(id), {.round_trip = trip, .confirmation = confirmation, .healthy = true});
+    nodes.OnMeasured(node(id), {.round_trip = trip, .confirmation = confirmation, .healthy = true},
+                     now);
   }
   void Settle(std::uint64_t id, nanoseconds trip, std::optional<nanoseconds> confirmation = {}) {
     for (int i = 0; i < 3; ++i) Sample(id, trip, confirmation);
@@ -33,10 +35,10 @@ struct MeasuredCluster {
   void Refuse(std::uint64_t id, const Level& level, ErrorCode code) {
     Error refusal;
     refusal.code = code;
-    nodes.OnReadRefused(node(id), level, refusal);
+    nodes.OnReadRefused(node(id), level, refusal, now);
   }
-  std::uint64_t Nearest(TimePoint now = kNow) {
-    const Node* nearest = selector.Nearest(now);
+  std::uint64_t Nearest(TimePoint at = kNow) {
+    const Node* nearest = selector.Nearest(at);
     return nearest != nullptr ? nearest->id : 0;
   }
   std::uint64_t Strong() {
@@ -44,8 +46,11 @@ struct MeasuredCluster {
     return (follower != nullptr ? follower : nodes.leader())->id;
   }
 
+  bool UsesOwnNode(const Level& level) const { return selector.OwnNodeFor(level, now) != nullptr; }
+
+  TimePoint now = kNow;
   NodeTable nodes;
-  NodeSelector selector{nodes};
+  NodeSelector selector;
 };
 
 TEST(NodeSelector, ChangesOnlyForAClearGain) {
@@ -88,9 +93,9 @@ TEST(NodeSelector, ReturnsToANodeOnlyAfterItHasRecovered) {
   MeasuredCluster cluster;
   cluster.Settle(1, 65ms);
   cluster.Settle(2, 1ms);
-  cluster.nodes.OnSilent(cluster.node(2), kNow);
+  cluster.nodes.OnSilent(cluster.node(2), kEventual, kNow);
   EXPECT_EQ(cluster.Nearest(kNow + 1min), 1U);
-  cluster.nodes.OnMeasured(cluster.node(2), {.round_trip = 1ms, .healthy = false});
+  cluster.nodes.OnMeasured(cluster.node(2), {.round_trip = 1ms, .healthy = false}, kNow);
   EXPECT_EQ(cluster.Nearest(), 1U);
   cluster.Sample(2, 1ms);
   EXPECT_EQ(cluster.Nearest(), 2U);
@@ -136,6 +141,46 @@ TEST(NodeSelector, StrongReadsStayAtTheLeaderOfOneSiteOrWithoutAConfirmationTime
   unconfirmed.Settle(1, 65ms);
   unconfirmed.Settle(2, 1ms);
   EXPECT_EQ(unconfirmed.Strong(), 1U);
+}
+
+TEST(NodeSelector, AClientWithinANodeUsesItFromItsStartAtAnyDistance) {
+  MeasuredCluster cluster(/*seed=*/1, /*own=*/2);
+  EXPECT_TRUE(cluster.UsesOwnNode(kEventual));
+  cluster.Settle(1, 1ms);
+  EXPECT_EQ(cluster.Nearest(), 1U);
+  EXPECT_TRUE(cluster.selector.CouldImprove(kNow));
+  cluster.Settle(2, 50ms);
+  EXPECT_EQ(cluster.Nearest(), 2U);
+  cluster.nodes.DialFailed(cluster.node(2), {}, kNow);
+  EXPECT_FALSE(cluster.UsesOwnNode(kEventual));
+  cluster.now += 1s;
+  EXPECT_TRUE(cluster.UsesOwnNode(kEventual));
+}
+
+TEST(NodeSelector, TheOwnNodeLosesOnlyTheLevelsThatItHasFailed) {
+  MeasuredCluster cluster(/*seed=*/1, /*own=*/2);
+  cluster.Refuse(2, StaleBy(1s) & AtLeast({.index = 3}), ErrorCode::kStale);
+  cluster.nodes.OnOutrun(cluster.node(2), AtLeast({.index = 9}), kNow);
+  cluster.nodes.OnSilent(cluster.node(2), kStrong, kNow + 1s);
+  const auto failed = {kStrongLocal, StaleBy(1s), AtLeast({.index = 9}), AsOf(10)};
+  for (const Level& level : failed) EXPECT_FALSE(cluster.UsesOwnNode(level)) << ToString(level);
+  for (const Level& level : {kEventual, StaleBy(2s), AtLeast({.index = 8}), AsOf(8)}) {
+    EXPECT_TRUE(cluster.UsesOwnNode(level)) << ToString(level);
+  }
+  cluster.Sample(2, 1ms);
+  EXPECT_FALSE(cluster.UsesOwnNode(StaleBy(1s))) << "a lagging node reports good health too";
+  cluster.now += 3s;
+  cluster.Sample(2, 1ms);
+  for (const Level& level : failed) EXPECT_TRUE(cluster.UsesOwnNode(level)) << ToString(level);
+}
+
+TEST(NodeSelector, EventualReadsReturnToAnOwnNodeThatStaysWithoutALeader) {
+  MeasuredCluster cluster(/*seed=*/1, /*own=*/2);
+  cluster.nodes.OnOutrun(cluster.node(2), kEventual, kNow);
+  EXPECT_FALSE(cluster.UsesOwnNode(kEventual));
+  cluster.now += 3s;
+  cluster.nodes.OnOutrun(cluster.node(2), StaleBy(1s), cluster.now);
+  EXPECT_TRUE(cluster.UsesOwnNode(kEventual));
 }
 
 using Action = SilenceDetector::Action;
