@@ -35,7 +35,7 @@ add_library(quorate_client STATIC
   call/callback_gate.cc call/pending_releases.cc call/plain_transaction.cc
   core/call_errors.cc core/call_scheduler.cc core/consistency_tracker.cc core/core.cc core/release_finisher.cc
   core/attempt.cc core/attempt_planner.cc core/node_chooser.cc core/node_evidence.cc core/read_racer.cc core/read_steps.cc
-  core/router.cc core/watch_router.cc
+  core/router.cc core/watch_router.cc core/write_order.cc
   core/leader_inquiry.cc core/member_refresher.cc core/restore_recovery.cc core/session_manager.cc
   net/codec.cc net/history_codec.cc net/connection.cc net/connection_pool.cc net/node_selector.cc net/node_surveyor.cc
   net/node_table.cc net/page_codec.cc net/silence_probe.cc net/status_codec.cc net/tls_dialer.cc

@@ -182,6 +182,7 @@ AREAS = {
     },
     "Client calls": {
         "client-write-resent": "a session write that is resent after a lost connection",
+        "client-write-held": "a write that waits for an earlier one of its client",
         "client-write-unknown": "a write that must not be resent after a lost connection",
         "client-silent-node-left": "a call that leaves a silent node",
         "client-read-raced": "a slow read that also asks another node",

@@ -46,6 +46,13 @@ bool IsReplacedLeader(const Node& node, const NodeTable& nodes, TimePoint now) {
   return node.connection->silent() && leader != nullptr && nodes.Usable(*leader, now);
 }
 
+// A write that asks the nodes in turn for the leader holds up all later writes. Any node can tell
+// it, so it does not wait long for a handshake.
+bool IsOnDetour(const Call& call, const NodeTable& nodes) {
+  return call.is_write() && call.was_sent() && !call.pinned() &&
+         call.route.last_node != nodes.leader() && nodes.AnyReady();
+}
+
 bool HasSubstitute(const Node& node, const NodeTable& nodes, TimePoint now) {
   return std::ranges::any_of(nodes.nodes(), [&](const auto& other) {
     return other->id != node.id && !other->down() && nodes.Usable(*other, now);
@@ -88,6 +95,7 @@ TimePoint AttemptPlanner::OverdueAt(const Call& call, TimePoint now) const {
 
 TimePoint AttemptPlanner::HandshakeOverdueAt(const Call& call) const {
   if (call.route.last_node->ready()) return pool_.EndOfWaitForEndpoints(call);
+  if (IsOnDetour(call, nodes_)) return call.route.waiting_since + kMinSilence;
   return IsPatientDial(call) ? call.route.waiting_since + dial_timeout_ : kNever;
 }
 
@@ -110,7 +118,7 @@ bool AttemptPlanner::MayStillAnswer(const Call& call, TimePoint now) {
 bool AttemptPlanner::GiveUpNode(Call& call, TimePoint now) {
   Node& node = *call.route.last_node;
   if (call.connecting()) {
-    if (!node.ready()) nodes_.Suspect(node, now + dial_timeout_);
+    if (!node.ready() && !IsOnDetour(call, nodes_)) nodes_.Suspect(node, now + dial_timeout_);
     return true;
   }
   if (call.continues_scan()) return true;

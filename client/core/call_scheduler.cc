@@ -33,6 +33,12 @@ void CallScheduler::WakeAt(Call& call, TimePoint time) {
   ArmTimer();
 }
 
+// The heap does not keep the order of equal times.
+void CallScheduler::WakeInOrder(const std::vector<Call*>& calls, TimePoint now) {
+  TimePoint time = now - std::chrono::nanoseconds(calls.size());
+  for (Call* call : calls) WakeAt(*call, time += std::chrono::nanoseconds(1));
+}
+
 void CallScheduler::ArmTimer() {
   if (calls_.empty() || calls_.top().times.wake >= armed_for_) return;
   const std::chrono::milliseconds longest =

@@ -34,6 +34,8 @@ class CallScheduler {
   void SetWake(Call& call, TimePoint wake) { calls_.SetWake(call, wake); }
   // Wakes the call at `time`, or at the deadline of its current step if that is earlier.
   void WakeAt(Call& call, TimePoint time);
+  // Wakes the calls at once, in this order.
+  void WakeInOrder(const std::vector<Call*>& calls, TimePoint now);
 
   // Makes sure that the timer fires no later than the earliest wake time.
   void ArmTimer();

@@ -10,6 +10,7 @@
 //   attempt.h              begins and abandons attempts
 //   node_evidence.h        updates the node table from the outcomes of calls
 //   read_steps.h           the level and the deadline of each step of a read
+//   write_order.h          keeps the order of writes across their retries
 //   leader_inquiry.h       avoids copies of a write while the leader is silent
 //   call_progress.h        what postpones the deadline of a bulk transfer
 //   call_scheduler.h       the outstanding calls, their deadlines and retry times

@@ -13,7 +13,7 @@ namespace internal {
 namespace {
 
 constexpr Operation kGrantLease{.name = "grant_lease"};
-constexpr Operation kKeepLease{.name = "keep_lease", .repeatable = true};
+constexpr Operation kKeepLease{.name = "keep_lease", .repeatable = true, .renews = true};
 constexpr Operation kRevokeLease{.name = "revoke_lease", .releases = true};
 constexpr Operation kReadLeases{.name = "read_leases", .type = wire::FrameType::kLeases};
 
