@@ -211,21 +211,18 @@ Result<Level> ParseBound(std::string_view text) {
   return StaleBy(*age);
 }
 
-Result<Level> ParseAsOf(std::string_view text) {
-  if (text.starts_with('q')) {
-    const Result<Token> token = ParseToken(text);
-    if (!token) return Refuse("as-of: " + token.error().detail);
-    return AsOf(*token);
-  }
+// A token, or only its revision.
+Result<Token> ParsePosition(std::string_view text) {
+  if (text.starts_with('q')) return ParseToken(text);
   std::uint64_t revision = 0;
   const auto [end, error] = std::from_chars(text.data(), text.data() + text.size(), revision);
   if (error != std::errc() || end != text.data() + text.size()) {
-    return Refuse("as-of: " + Excerpt(text) + " is neither a token nor a revision");
+    return Refuse(Excerpt(text) + " is neither a token nor a revision");
   }
-  return AsOf(revision);
+  return Token{.index = revision};
 }
 
-std::string AsOfText(const Token& token) {
+std::string PositionText(const Token& token) {
   return token == Token{.index = token.index} ? std::to_string(token.index) : ToString(token);
 }
 
@@ -239,13 +236,14 @@ Result<Level> AddPart(const Level& before, std::string_view part) {
     return bound ? Result<Level>(before & *bound) : bound;
   }
   if (TakePrefix(part, "session:")) {
-    const Result<Token> token = ParseToken(part);
+    const Result<Token> token = ParsePosition(part);
     if (!token) return Refuse("session: " + token.error().detail);
     return before & AtLeast(*token);
   }
   if (TakePrefix(part, "as-of:")) {
-    const Result<Level> past = ParseAsOf(part);
-    return past ? Result<Level>(before & *past) : past;
+    const Result<Token> past = ParsePosition(part);
+    if (!past) return Refuse("as-of: " + past.error().detail);
+    return before & AsOf(*past);
   }
   if (TakePrefix(part, "lag=")) {
     Level level = before;
@@ -259,7 +257,7 @@ Result<Level> AddPart(const Level& before, std::string_view part) {
   }
   return Refuse(Excerpt(part) +
                 " is not a read level: use strong, strong-local, eventual, bounded:200ms, bounded:200ms,lag=10, session:TOKEN, "
-                "as-of:TOKEN, as-of:INDEX, or a comma-separated combination");
+                "session:INDEX, as-of:TOKEN, as-of:INDEX, or a comma-separated combination");
 }
 
 }  // namespace
@@ -292,9 +290,9 @@ std::string ToString(const Level& level) {
   if (level.bounded()) text = "bounded:" + FormatDuration(*level.max_age);
   if (level.bounded() && level.max_lag > 0) text += ",lag=" + std::to_string(level.max_lag);
   if (level.token && *level.token) {
-    text += (text.empty() ? "session:" : ",session:") + ToString(*level.token);
+    text += (text.empty() ? "session:" : ",session:") + PositionText(*level.token);
   }
-  if (level.as_of) text += (text.empty() ? "as-of:" : ",as-of:") + AsOfText(*level.as_of);
+  if (level.as_of) text += (text.empty() ? "as-of:" : ",as-of:") + PositionText(*level.as_of);
   return text.empty() ? "eventual" : text;
 }
 

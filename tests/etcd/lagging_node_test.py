@@ -7,7 +7,7 @@ import unittest
 from cluster import wait_until
 from etcd_support import EtcdTest
 
-NOT_FOUND, UNAVAILABLE = 5, 14
+INVALID_ARGUMENT, NOT_FOUND, OUT_OF_RANGE, UNAVAILABLE = 3, 5, 11, 14
 LAG_MS = 150
 
 
@@ -83,6 +83,21 @@ class Reads(LaggingNodeTest):
             first = self.call("Range", key="k")
             fields = {name: value or first.header.revision for name, value in fields.items()}
             self.assertEqual(self.call("Range", key="k", serializable=True, **fields).kvs, first.kvs)
+
+    def test_a_session_read_includes_a_revision(self):
+        self.lag()
+        keys = {"key": "session", "serializable": True}
+        for number, fields in enumerate((keys, keys | {"range_end": "sessioo"}, None)):
+            revision = self.write("Put", key="session", value=str(number)).header.revision
+            level = {"quorate-read": f"bounded:1h,session:{revision}" if number == 1 else f"session:{revision}"}
+            if fields:
+                page = self.call("Range", level, **fields)
+            else:
+                page = self.call("Txn", level, success=[{"request_range": keys}]).responses[0].response_range
+            self.assertEqual([kv.mod_revision for kv in page.kvs], [revision])
+        self.call("Range", {"quorate-read": "session:0"}, **keys)
+        for text, code in (revision + 10**9, OUT_OF_RANGE), (2**64 - 1, OUT_OF_RANGE), (-1, INVALID_ARGUMENT):
+            self.grpc_error(code, self.call, "Range", {"quorate-read": f"session:{text}"}, **keys)
 
     def test_a_serializable_read_includes_leases_and_locks(self):
         revoked, reported, rejected = map(self.leased, ("revoked", "reported", "rejected"))

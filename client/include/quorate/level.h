@@ -87,8 +87,8 @@ constexpr Level AsOf(std::uint64_t revision) {
 Level operator&(const Level& a, const Level& b);
 
 // "strong", "strong-local", "eventual", "bounded:200ms", "bounded:200ms,lag=10", "session:TOKEN",
-// "bounded:200ms,session:TOKEN", "as-of:TOKEN", "as-of:REVISION"; units us, ms, s, m, h. kInvalid:
-// the detail names the part that is wrong and what would be right.
+// "session:REVISION", "bounded:200ms,session:TOKEN", "as-of:TOKEN", "as-of:REVISION"; units us, ms,
+// s, m, h. kInvalid: the detail names the part that is wrong and what would be right.
 Result<Level> ParseLevel(std::string_view text);
 std::string ToString(const Level& level);
 

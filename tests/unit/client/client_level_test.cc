@@ -59,6 +59,7 @@ TEST(Level, ComesBackFromItsText) {
   for (const std::string& text :
        {std::string("strong"), std::string("eventual"), std::string("bounded:200ms"),
         std::string("bounded:1500us,lag=10"), "session:" + ToString(kToken),
+        std::string("session:17"), std::string("bounded:1s,session:17"),
         "bounded:2m,lag=1,session:" + ToString(kToken)}) {
     const Result<Level> level = ParseLevel(text);
     ASSERT_TRUE(level) << text << ": " << level.error().detail;
@@ -84,6 +85,9 @@ TEST(Level, SaysWhichPartOfATextIsWrong) {
   EXPECT_NE(detail("bounded:99999h").find("day"), std::string::npos);
   EXPECT_NE(detail("bounded:1s,lag=x").find("lag"), std::string::npos);
   EXPECT_NE(detail("strong,lag=3").find("lag"), std::string::npos);
+  for (const std::string wrong : {"", "-1", "1x", "0x10", "18446744073709551616"}) {
+    EXPECT_NE(detail("session:" + wrong).find("neither a token nor a revision"), std::string::npos);
+  }
   EXPECT_NE(detail("bounded(1s").find(")"), std::string::npos);
   EXPECT_NE(detail("bounded:1s,session:q1-x").find("session: not a session token"),
             std::string::npos);
