@@ -107,6 +107,7 @@ void Submit(const std::shared_ptr<Core>& core, ComposedOperationPtr<T> operation
     if (alive == nullptr) return AnswerClosed(*call);
     alive->Submit(std::move(call));
   };
+  operation->UseSlot(slot);
   operation->Run(make, std::move(handler), core->callbacks().operations);
 }
 

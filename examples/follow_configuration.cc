@@ -42,8 +42,11 @@ int main(int argc, char** argv) {
     return examples::kGaveUp;
   std::cout << "service/colour is blue since index "
             << configuration.Get("service/colour")->revision << '\n';
+  // Unlike Get(), Read() fails if the copy may be too old.
+  const auto colour = configuration.Read("service/colour", std::chrono::minutes(1));
+  if (!colour) return examples::GiveUp(colour.error());
   const auto age = configuration.Age();
-  std::cout << "current value: " << configuration.Get("service/colour")->value;
+  std::cout << "current value: " << (*colour)->value;
   if (age) std::cout << ", at most " << age->count() / 1000 << " ms old";
   std::cout << '\n';
   return 0;

@@ -21,6 +21,7 @@ void Cancellation::Cancel() const {
   }
   const std::shared_ptr<State> state = state_;  // a cancelled call's handler may destroy `this`
   for (auto& [client, calls] : state->subscribers) client->Cancel({state, &calls});
+  if (state->on_cancel) state->on_cancel();
 }
 
 internal::CallList* Cancellation::State::Subscribe(

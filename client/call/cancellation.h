@@ -3,6 +3,7 @@
 
 #include <atomic>
 #include <forward_list>
+#include <functional>
 #include <memory>
 #include <mutex>
 
@@ -24,6 +25,8 @@ struct Cancellation::State {
   // No call sends a further attempt. Unlike with Cancel(), an attempt in flight still gets its
   // reply, so the caller learns the outcome and knows when the node's work has ended.
   std::atomic<bool> stops_attempts = false;
+  // For an operation that waits without a call. It is set before Cancel() can be called.
+  std::function<void()> on_cancel;
 
   std::mutex mutex;
   bool cancelled = false;

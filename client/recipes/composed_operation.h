@@ -39,6 +39,9 @@ class ComposedOperation : public std::enable_shared_from_this<ComposedOperation<
   ComposedOperation& operator=(const ComposedOperation&) = delete;
   virtual ~ComposedOperation() = default;
 
+  // Precedes Run() in an asynchronous call. `slot` already cancels the calls of all steps, so only
+  // an operation that also waits without a call needs it.
+  virtual void UseSlot(const Cancellation& /*slot*/) {}
   // A blocking call has no `gate`, because its callbacks cannot outlive it.
   void Run(Submitter submit, Handler<T> done, CallbackGatePtr gate = nullptr) {
     gate_ = std::move(gate);

@@ -1,8 +1,10 @@
 // The state that a Mirror's handles share with the operation that updates it.
 #pragma once
 
+#include <boost/asio/steady_timer.hpp>
 #include <chrono>
 #include <condition_variable>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
@@ -17,6 +19,9 @@
 namespace quorate {
 
 struct Mirror::State : std::enable_shared_from_this<State> {
+  // The timers of the asynchronous waits, by the index that each one awaits.
+  using Timers = std::multimap<std::uint64_t, boost::asio::steady_timer*>;
+
   void CloseAndWait(internal::WaitLimit limit) const {
     // Destroying `updated` would wait for threads that exist only in the parent.
     if (owner->inherited()) return internal::KeepForever(shared_from_this());
@@ -25,6 +30,15 @@ struct Mirror::State : std::enable_shared_from_this<State> {
     gate->Wait(limit);
   }
   bool stopped() const { return gate->closed() || client_gate->closed(); }
+  // Wakes all blocked threads, and the asynchronous waits for at most `index`. Only on the loop.
+  void WakeWaiters(std::uint64_t index = UINT64_MAX) const {
+    updated.notify_all();
+    const ForkSafeLock lock(mutex);
+    for (const auto& [awaited, timer] : timers) {
+      if (awaited > index) break;
+      timer->cancel();
+    }
+  }
 
   Range range;
   std::chrono::milliseconds max_age{0};
@@ -36,13 +50,14 @@ struct Mirror::State : std::enable_shared_from_this<State> {
   const internal::CallbackGatePtr gate = std::make_shared<internal::CallbackGate>();
   mutable Mutex mutex;
   mutable std::condition_variable_any updated;
+  Timers timers QUORATE_GUARDED_BY(mutex);
   std::map<std::string, Item, std::less<>> items QUORATE_GUARDED_BY(mutex);
   Token at QUORATE_GUARDED_BY(mutex);
   // The copy includes every write that was committed by this time.
   std::optional<internal::BootTime> fresh_as_of QUORATE_GUARDED_BY(mutex);
   std::string error QUORATE_GUARDED_BY(mutex) = "the initial load is in progress";
-  // Set while the last scan or watch has failed for lack of a permission.
-  std::optional<Error> denial QUORATE_GUARDED_BY(mutex);
+  // Set while the last scan or watch has failed for a reason that time alone does not remove.
+  std::optional<Error> rejection QUORATE_GUARDED_BY(mutex);
   // Set while the last call of on_change has thrown.
   std::string callback_error QUORATE_GUARDED_BY(mutex);
 };

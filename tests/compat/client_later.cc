@@ -13,6 +13,19 @@ void CheckCompoundDurations() {
   CHECK("a compound SLA step", sla && sla->front().within == 1500ms);
 }
 
+void CheckMirrors(Client& client) {
+  const auto put = client.Put("compat/mirror/a", "1");
+  const Mirror mirror =
+      client.Mirror(Range::Prefix("compat/mirror/"), MirrorOptions().Level(kEventual));
+  SUCCEEDS("AsyncWait", client.AsyncWait(mirror, 30s, boost::asio::use_future).get());
+  SUCCEEDS("AsyncWaitFor",
+           client.AsyncWaitFor(mirror, put.value().token, 30s, boost::asio::use_future).get());
+  const Result<std::optional<Item>> read = mirror.Read("compat/mirror/a", kWaitForever);
+  CHECK("Mirror::Read", read && *read && (*read)->value == "1");
+  CHECK("MirrorOptions::level", MirrorOptions().level.strong());
+  CHECK("session:REVISION", ParseLevel("session:17").value().token == Token{.index = 17});
+}
+
 void CheckMembers(Client& client) {
   const auto list = client.ListMembers();
   CHECK("ListMembers", list && list->leader != 0 && !list->members.empty() && !list->frozen);
@@ -155,6 +168,8 @@ void CheckLater(Client& client) {
   CHECK("ScanOptions::keys_only, limit", first && first->items.size() == 1 &&
                                              first->items[0].key == "compat/later/a" &&
                                              first->items[0].value.empty());
+  const auto down = client.ScanAll(range, ScanOptions().Descending().PageItems(1));
+  CHECK("ScanOptions::descending", down && down->items.size() == 2 && down->items[0].value == "2");
   const auto page = client.Scan(range, ScanOptions().PageItems(1).SinglePage());
   CHECK("ScanOptions::single_page", page && (page->next || page->resume == "compat/later/b"));
   std::string keys;
@@ -186,6 +201,7 @@ void CheckLater(Client& client) {
   CHECK("Options", Options().WaitForNodes().Timeout(1s).wait_for_nodes);
   CheckCompoundDurations();
   CheckTimeToLive(client);
+  CheckMirrors(client);
   CheckMembers(client);
   CheckObserving(client);
   CheckAccess(client);

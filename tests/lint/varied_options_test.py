@@ -26,7 +26,7 @@ VARIED = {
         "forms/options.*": f"{LABELS} caller level page_items timeout node cancellation session_guarantees",
         "forms/calls.cc": "limit",
         "set.cc": "keys_only",
-        "library/readers.cc": "count_only single_page separator prefix_bytes",
+        "library/readers.cc": "count_only single_page separator prefix_bytes descending",
     },
     "WriteOptions": {
         "forms/options.h": f"{LABELS} caller timeout cancellation",
@@ -46,7 +46,7 @@ VARIED = {
         "library/watchers.cc": "max_age answer_at offset on_trouble",
         "library/holders.cc": "cancellation",
     },
-    "MirrorOptions": {"library/watchers.cc": "quiet on_change max_age"},
+    "MirrorOptions": {"library/watchers.cc": "quiet on_change max_age level"},
     "LockOptions": {"library/holders.cc": "wait ttl holder on_lost cancellation", "lock.cc": "on_wait"},
     "ElectionOptions": {"library/holders.cc": "wait ttl on_lost cancellation", "election.cc": "on_wait"},
     "LeaseKeeperOptions": {"library/holders.cc": "on_lost timeout"},

@@ -159,8 +159,9 @@ class Round {
 
   Held MakeMirror(const std::string& /*key*/) {
     const Captures captures;
-    return Hold<Mirror>(captures, client_->Mirror(range_, {.on_change = captures.Callback()}),
-                        &Mirror::Items, &Mirror::StopAndWait);
+    Mirror mirror = client_->Mirror(range_, {.on_change = captures.Callback()});
+    client_->AsyncWaitFor(mirror, {.index = UINT32_MAX}, kWaitForever, Completion());
+    return Hold<Mirror>(captures, std::move(mirror), &Mirror::Items, &Mirror::StopAndWait);
   }
 
   Held MakeKeeper(const std::string& /*key*/) {

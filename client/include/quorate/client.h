@@ -243,6 +243,19 @@ class Client : public AsyncLeaseCalls {
                       const WatchOptions& o = {});
   // A copy of the range in this process that follows all changes. Does not wait.
   [[nodiscard]] quorate::Mirror Mirror(const Range& range, const MirrorOptions& o = {});
+  // Mirror::Wait() and Mirror::WaitFor() for a mirror of this client. Both complete with the result
+  // of WaitFor(). A wait does not keep its mirror running: it ends with kClosed when that stops.
+  template <typename CompletionToken>
+  auto AsyncWait(const quorate::Mirror& mirror, std::chrono::milliseconds time,
+                 CompletionToken&& token) {
+    return AsyncWaitFor(mirror, Token(), time, std::forward<CompletionToken>(token));
+  }
+  template <typename CompletionToken>
+  auto AsyncWaitFor(const quorate::Mirror& mirror, const Token& position,
+                    std::chrono::milliseconds time, CompletionToken&& token) {
+    return Initiate<Token>(MakeMirrorWait(mirror, position, time),
+                           std::forward<CompletionToken>(token));
+  }
 
   Result<NodeStatus> Status(std::string_view endpoint, const CallOptions& o = {});
   // What that node has seen lately, as JSON: "history/60", "requests/ID" and so on, the same
@@ -299,6 +312,11 @@ class Client : public AsyncLeaseCalls {
   // Discards what the client has seen. After kDiverged, this is needed only if the token came from
   // Include(), or if Options::recover_after_restore is off.
   void Forget();
+
+ protected:
+  internal::ComposedOperationPtr<Token> MakeMirrorWait(const quorate::Mirror& mirror,
+                                                       const Token& position,
+                                                       std::chrono::milliseconds time) const;
 
  private:
   friend class internal::ToolCalls;

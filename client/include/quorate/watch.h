@@ -12,6 +12,7 @@
 #include <vector>
 
 #include "quorate/certificate.h"
+#include "quorate/level.h"
 #include "quorate/options.h"
 #include "quorate/read.h"
 #include "quorate/token.h"
@@ -118,17 +119,20 @@ struct MirrorOptions {
   // still passed to it. Mirror::Trouble() reports the exception until a later call returns.
   std::function<void(const std::vector<KeyChange>& changes)> on_change{};
   std::chrono::milliseconds max_age = kDefaultWatchMaxAge;  // as in WatchOptions
+  // Of the initial load. With kEventual, any node can load the copy, even without a quorum.
+  quorate::Level level = kStrong;
 
   MirrorOptions& Quiet(std::chrono::milliseconds value) { return quiet = value, *this; }
   MirrorOptions& OnChange(std::function<void(const std::vector<KeyChange>&)> value) {
     return on_change = std::move(value), *this;
   }
   MirrorOptions& MaxAge(std::chrono::milliseconds value) { return max_age = value, *this; }
+  MirrorOptions& Level(const quorate::Level& value) { return level = value, *this; }
 };
 
 // A local copy of a range, kept up to date until the last handle or the client is destroyed. The
 // copy is always the state at one log index. It is reloaded if changes were missed, for example
-// after the cluster was restored from a backup. Thread-safe.
+// after the cluster was restored from a backup. Otherwise it never goes back. Thread-safe.
 //
 // No on_change begins after the last handle is destroyed. Outside callbacks, that destructor waits
 // up to a second for one that is running.
@@ -139,10 +143,16 @@ class Mirror {
   // Waits until the copy includes `token`, such as that of a write to any key, and returns at().
   // on_change may not have run yet. kDeadline: `time` has passed. kDiverged: the token is from
   // another cluster, or from before a restore. kClosed: the mirror has stopped. kDenied: the range
-  // is not readable. kInvalid: the call would have to wait on the client's loop.
+  // is not readable. kInvalid: the call would have to wait on the client's loop, where
+  // Client::AsyncWaitFor() works.
   Result<Token> WaitFor(const Token& token, std::chrono::milliseconds time) const;
 
-  // The returned items have no TTL. Only keys that have history have a lease and a version.
+  // Returns the key's item, or nothing if the key does not exist, provided that Age() is at most
+  // `max_age`. kWaitForever also accepts an unknown age. kStale: the copy may be older.
+  // kNotCaughtUp: it is not loaded yet. kInvalid: the key is outside the range. Never waits.
+  // Items have no TTL. Only keys that have history have a lease and a version.
+  Result<std::optional<Item>> Read(std::string_view key, std::chrono::milliseconds max_age) const;
+  // These three ignore the age, and find nothing before the initial load.
   std::optional<Item> Get(std::string_view key) const;
   std::vector<Item> Items() const;  // sorted by key
   std::size_t size() const;
@@ -160,6 +170,8 @@ class Mirror {
   explicit Mirror(std::shared_ptr<State> state) : state_(std::move(state)) {}
 
  private:
+  friend class Client;
+
   std::shared_ptr<State> state_;
 };
 

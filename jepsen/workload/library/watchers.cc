@@ -1,5 +1,6 @@
 // Watches and mirrors.
 #include <atomic>
+#include <future>
 #include <memory>
 #include <optional>
 #include <stdexcept>
@@ -114,11 +115,22 @@ struct ChangeRecorder {
   }
 };
 
+// Waits briefly, in either form.
+bool Reaches(const Actor& actor, const Mirror& mirror, const Token& token) {
+  constexpr milliseconds kTime{150};
+  if (actor.chance.Of(0.5)) return mirror.WaitFor(token, kTime).has_value();
+  const auto reached = std::make_shared<std::promise<bool>>();
+  actor.client.AsyncWaitFor(mirror, token, kTime, [reached](const Result<Token>& at) {
+    reached->set_value(at.has_value());
+  });
+  return reached->get_future().get();
+}
+
 // Returns whether the copy was recorded, after reaching `token`. `position` is that of the last
 // one.
 bool RecordCopy(const Actor& actor, const Mirror& mirror, const Range& range, const Token& token,
                 std::uint64_t& position) {
-  if (!mirror.WaitFor(token, milliseconds(150))) return false;
+  if (!Reaches(actor, mirror, token)) return false;
   Json entry = actor.Begin("Mirror");
   if (const auto age = mirror.Age()) entry["age"] = age->count();
   const std::uint64_t index = mirror.at().index;
@@ -161,9 +173,11 @@ void WatchLargeWrites(const Actor& actor) {
 void MirrorData(const Actor& actor) {
   const Range range = actor.chance.Of(0.6) ? VolatileDataRange() : actor.AnyRange();
   const ChangeRecorder recorder{actor.context, range, actor.chance.Of(0.2)};
+  const Level level = actor.OneOf({kStrong, kEventual, StaleBy(milliseconds(500))});
   const Mirror mirror = actor.client.Mirror(range, {.quiet = actor.Millis({200, 1000, 600'000}),
                                                     .on_change = recorder,
-                                                    .max_age = actor.Millis({200, 600, 3000})});
+                                                    .max_age = actor.Millis({200, 600, 3000}),
+                                                    .level = level});
   std::uint64_t position = 0;
   for (const std::int64_t end = actor.AnyTimeWithin(milliseconds(12'000)); actor.Before(end);) {
     RecordCopy(actor, mirror, range, actor.OneOf({Token(), actor.context.Latest()}), position);
