@@ -30,6 +30,7 @@ services:
       <<: *environment
       QUORATE_ID: "1"
       QUORATE_ADVERTISE_CLIENT_ADDR: 127.0.0.1:7001
+      QUORATE_ADVERTISE_HTTP_ADDR: 127.0.0.1:7201
       BOOTSTRAP_MARKER: /bootstrap/node1
     ports: ["127.0.0.1:7001:7001", "127.0.0.1:7201:7201"]
     volumes: ["node1:/data", "bootstrap:/bootstrap"]
@@ -41,6 +42,7 @@ services:
       <<: *environment
       QUORATE_ID: "2"
       QUORATE_ADVERTISE_CLIENT_ADDR: 127.0.0.1:7002
+      QUORATE_ADVERTISE_HTTP_ADDR: 127.0.0.1:7202
       BOOTSTRAP_MARKER: /bootstrap/node2
     ports: ["127.0.0.1:7002:7001", "127.0.0.1:7202:7201"]
     volumes: ["node2:/data", "bootstrap:/bootstrap"]
@@ -52,6 +54,7 @@ services:
       <<: *environment
       QUORATE_ID: "3"
       QUORATE_ADVERTISE_CLIENT_ADDR: 127.0.0.1:7003
+      QUORATE_ADVERTISE_HTTP_ADDR: 127.0.0.1:7203
       BOOTSTRAP_MARKER: /bootstrap/node3
     ports: ["127.0.0.1:7003:7001", "127.0.0.1:7203:7201"]
     volumes: ["node3:/data", "bootstrap:/bootstrap"]

@@ -85,6 +85,7 @@ void FillScan(wire::ScanRequest& request, const Call& call, std::uint32_t deadli
     request.set_last(scan.range.last);
     if (!scan.separator.empty()) request.set_separator(scan.separator);
     request.set_prefix_bytes(scan.prefix_bytes);
+    request.set_descending(scan.descending);
   }
 }
 
@@ -480,7 +481,8 @@ MemberInfo ToMember(const wire::MemberStatus& from) {
                  .state = from.state(),
                  .heard = std::nullopt,
                  .keeps_up = from.keeps_up(),
-                 .etcd_url = from.etcd_url()};
+                 .etcd_url = from.etcd_url(),
+                 .http_url = from.http_url()};
   if (from.has_heard_us()) out.heard = microseconds(from.heard_us());
   return out;
 }

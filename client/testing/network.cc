@@ -61,7 +61,8 @@ std::vector<std::string> Network::VariablesOf(std::uint64_t node) const {
     if (ends.first != node) continue;
     routes += (routes.empty() ? "" : ",") + std::to_string(ends.second) + "=" + relay.address();
   }
-  std::vector<std::string> variables = {"QUORATE_ADVERTISE_CLIENT_ADDR=" + endpoint(node)};
+  std::vector<std::string> variables = {"QUORATE_ADVERTISE_CLIENT_ADDR=" + endpoint(node),
+                                        "QUORATE_ADVERTISE_HTTP_ADDR=" + http_address(node)};
   if (!routes.empty()) variables.push_back("QUORATE_PEER_ROUTE=" + routes);
   return variables;
 }

@@ -39,6 +39,7 @@ CallPlan PlanOf(const Route& route, const Exchange& exchange) {
   const std::size_t bytes = exchange.request.body.size() + exchange.request.target.size();
   const RouteHandler handler = route.handler;
   if (handler == Watch || handler == KeepLease) return {};
+  if (handler == GetMembers) return {Lane::kLocal, {.weight = bytes}};
   if (route.method == "GET") {
     const QuorumUse quorum = QuorumUseOf(internal::KindOf(exchange.parameters.read));
     const bool scans = handler == GetKeys && exchange.parameters.keys.empty();

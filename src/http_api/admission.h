@@ -37,6 +37,7 @@ class AdmittedRequest : public std::enable_shared_from_this<AdmittedRequest> {
   bool TryReserve(std::string& body);
 
   const std::string& id() const { return id_; }
+  const Sla& sla() const { return exchange_.parameters.sla; }
   Permit& permit() { return permit_; }
   // The caller's whole deadline, or the default.
   std::chrono::milliseconds timeout() const { return timeout_; }

@@ -102,9 +102,10 @@ Options ClientOptions(Options options) {
 }  // namespace
 }  // namespace http_api
 
-HttpApi::HttpApi(boost::asio::io_context& loop, const Options& cluster,
+HttpApi::HttpApi(boost::asio::io_context& loop, std::uint64_t node_id, const Options& cluster,
                  http_api::AccessRules access_rules, HttpLoad& load)
-    : load_(load),
+    : node_id_(node_id),
+      load_(load),
       clients_(
           std::make_shared<http_api::ClientPool>(loop, http_api::ClientOptions(cluster), load)),
       lanes_(loop, clients_->NewReadConfirmer()),
@@ -169,7 +170,8 @@ void HttpApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
                               .key = {},
                               .parameters = {},
                               .respond = {},
-                              .lanes = lanes_};
+                              .lanes = lanes_,
+                              .own_node = node_id_};
   auto route = http_api::ParseTarget(exchange);
   if (!route) return reject(std::move(route.error()));
   if (http_api::AwaitsAccessControl(**route, *user_client, client_options(), access_rules_)) {

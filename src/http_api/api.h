@@ -14,6 +14,7 @@
 #pragma once
 
 #include <boost/asio/io_context.hpp>
+#include <cstdint>
 #include <string>
 #include <string_view>
 
@@ -32,8 +33,8 @@ class HttpApi {
  public:
   // `cluster` says how to reach the members. Its only endpoint is this node's client port.
   // `load` must outlive the loop's handlers.
-  HttpApi(boost::asio::io_context& loop, const Options& cluster, http_api::AccessRules access_rules,
-          HttpLoad& load);
+  HttpApi(boost::asio::io_context& loop, std::uint64_t node_id, const Options& cluster,
+          http_api::AccessRules access_rules, HttpLoad& load);
 
   static bool Owns(std::string_view path) { return path == "/v1" || path.starts_with("/v1/"); }
   // True if the reply, unless it is an error, continues until the client leaves.
@@ -58,6 +59,7 @@ class HttpApi {
   // Returns nullopt if the credentials are malformed.
   std::optional<SignIn> IdentifyCaller(const HttpRequest& request) const;
 
+  const std::uint64_t node_id_;
   HttpLoad& load_;
   const std::shared_ptr<http_api::ClientPool> clients_;
   const http_api::Lanes lanes_;

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
 #include <string>
 #include <utility>
@@ -25,6 +26,7 @@ struct Exchange {
   Parameters parameters;
   Responder respond;
   const Lanes& lanes;
+  std::uint64_t own_node = 0;  // the id of this node
   Preconditions preconditions{};
   Cancellation cancellation{};  // of a write, whose attempts stop when its client leaves
   std::string idempotency_key{};
@@ -85,6 +87,9 @@ void ExecuteTransaction(const Exchange& exchange);
 // history.cc
 void GetHistory(const Exchange& exchange);
 void GetVersions(const Exchange& exchange);
+
+// members.cc
+void GetMembers(const Exchange& exchange);
 
 // leases.cc
 void GrantLease(const Exchange& exchange);

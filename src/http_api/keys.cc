@@ -186,7 +186,7 @@ void GetKey(const Exchange& exchange) {
         } else {
           reply.body = std::move(got->value);
         }
-        AddHeaders(reply, respond.Certify(*got));
+        respond.AddReadHeaders(reply, *got);
         if (got->found) AddETag(reply, got->revision);
         AddRecordHeaders(reply, *got);
         respond(std::move(reply));

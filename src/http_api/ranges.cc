@@ -17,7 +17,7 @@ void GetListedKeys(const Exchange& exchange) {
     HttpReply reply{.content_type = kNdjson};
     for (const Json& item : ItemsToJson(keys, got->items)) reply.body += ToJsonLine(item);
     if (end_marker) reply.body += EndMarker(keys.size());
-    AddHeaders(reply, respond.Certify(*got));
+    respond.AddReadHeaders(reply, *got);
     respond(std::move(reply));
   };
   exchange.client().AsyncMultiGet(parameters.keys, exchange.read_options(), done);
@@ -35,6 +35,9 @@ void GetKeys(const Exchange& exchange) {
   }
   if (!parameters.keys.empty() && !parameters.separator.empty()) {
     return exchange.respond(ErrorReply(400, "INVALID", "key cannot be combined with separator"));
+  }
+  if (!parameters.keys.empty() && parameters.descending) {
+    return exchange.respond(ErrorReply(400, "INVALID", "key cannot be combined with descending"));
   }
   if (parameters.count && parameters.limit > 0) {
     return exchange.respond(ErrorReply(400, "INVALID", "count cannot be combined with limit"));

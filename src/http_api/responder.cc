@@ -38,6 +38,11 @@ ReadReply Responder::Certify(const ReadReply& read) const {
   return proof;
 }
 
+void Responder::AddReadHeaders(HttpReply& reply, const ReadReply& read) const {
+  AddHeaders(reply, Certify(read));
+  AddSlaHeaders(reply, read, request_->sla());
+}
+
 const std::string& Responder::request_id() const {
   return request_->id();
 }

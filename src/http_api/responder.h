@@ -31,6 +31,8 @@ class Responder {
   // Returns the certificate to report. A read that was confirmed before its turn has the freshness
   // of that confirmation, and its own position.
   ReadReply Certify(const ReadReply& read) const;
+  // Adds that certificate, and the step of the request's SLA that was met.
+  void AddReadHeaders(HttpReply& reply, const ReadReply& read) const;
   const std::string& request_id() const;
   AdmittedRequest& request() const { return *request_; }
 

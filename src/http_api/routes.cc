@@ -28,8 +28,8 @@ const std::vector<Route>& Routes() {
       {"DELETE", "/v1/keys/{key}", {"return-previous", "deadline", "node"}, DeleteKey},
       {"GET",
        "/v1/keys",
-       {"key", "prefix", "from", "to", "separator", "limit", "count", "keys-only", "end-marker",
-        "read", "on-unmet", "sla", "deadline", "node"},
+       {"key", "prefix", "from", "to", "separator", "limit", "count", "keys-only", "descending",
+        "end-marker", "read", "on-unmet", "sla", "deadline", "node"},
        GetKeys},
       {"DELETE", "/v1/keys", {"prefix", "from", "to", "yes", "deadline", "node"}, DeleteKeys},
       {"GET",
@@ -50,6 +50,7 @@ const std::vector<Route>& Routes() {
        GetLease},
       {"PATCH", "/v1/leases/{id}", {"deadline", "node"}, KeepLease},
       {"DELETE", "/v1/leases/{id}", {"deadline", "node"}, RevokeLease},
+      {"GET", "/v1/members", {"deadline", "node"}, GetMembers},
       {"GET", "/v1/openapi.json", {}, GetOpenApi},
   };
   return routes;

@@ -42,6 +42,7 @@
 #include "src/server/metrics/metrics.h"
 #include "src/server/net/loop.h"
 #include "src/server/net/transport_security.h"
+#include "src/server/peer/etcd_urls.h"
 #include "src/server/peer/peer_transport.h"
 #include "src/server/peer_dispatcher.h"
 #include "src/server/service/service.h"
@@ -140,6 +141,7 @@ class Server final : private Host {
   LogBatchHistory log_batches_;
   StallMeter stall_meter_;
   ClientAddresses client_addresses_;
+  ClientAddresses http_urls_;
   const std::shared_ptr<ForwardingTable> forwarding_ = std::make_shared<ForwardingTable>();
   EtcdUrls etcd_urls_;
   std::unique_ptr<http_api::ForwardingProbe>

@@ -17,6 +17,7 @@ static_assert(std::is_same_v<decltype(PeerStatus::leader_priority), std::uint32_
 static_assert(std::is_same_v<decltype(PeerStatus::not_leader_reason), std::string>);
 
 static_assert(std::is_same_v<decltype(MemberInfo::etcd_url), std::string>);
+static_assert(std::is_same_v<decltype(MemberInfo::http_url), std::string>);
 static_assert(std::is_same_v<decltype(NodeStatus::etcd_url), std::string>);
 static_assert(std::is_same_v<decltype(PeerStatus::etcd_url), std::string>);
 static_assert(std::is_same_v<decltype(PeerStatus::out_of_space), bool>);

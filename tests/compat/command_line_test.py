@@ -271,6 +271,10 @@ class ThreeNodes(Programs):
         self.quorate("scan r/ --from r/2 --to r/4 --keys-only", prints="r/2\nr/3")
         self.wait_applied()
         self.quorate("scan r/ --page 1 --limit 2 --keys-only --read eventual --on-unmet wait", prints="r/1\nr/2")
+        self.quorate("scan r/ --to r/4 --descending --limit 2 --keys-only", prints="r/3\nr/2")
+        status, body = self.cluster.leader().http("/v1/keys?prefix=r/&to=r/4&descending&limit=1&end-marker")
+        item, end = map(json.loads, body.splitlines())
+        self.assertEqual((status, item["key"], end["next"]), (200, "r/3", "r/3"))
         self.quorate("scan --count r/", prints="5")
         self.quorate("scan --from r/ --to r0 --separator /", prints="r/")
         self.quorate("--json scan --from r/ --to r0 --separator /", fields="key prefix applied_index")
@@ -588,6 +592,19 @@ class ThreeNodes(Programs):
         for value in settings.values():
             self.program("quorated", f"{node} {flags}", says=value)
             self.program("quorated", node, env=variables, says=value)
+
+    def test_http_members_and_steps(self):
+        """Added in release 0.22.0."""
+        node, url = self.cluster[1], "https://kv.example:443"
+        flags = shlex.join(as_flags(node))
+        self.program("quorated", f"{flags} --advertise-http-addr {url} --print-config", says=url)
+        self.program("quorated", f"{flags} --print-config", env={"QUORATE_ADVERTISE_HTTP_ADDR": url}, says=url)
+        self.quorate("--json member list", fields="http_url")
+        self.check_fields(node.http("/v1/members", timeout=30)[1], "node leader members id role http_url connected")
+        connection = node.connection(30)
+        self.addCleanup(connection.close)
+        connection.request("GET", "/v1/keys/none?sla=eventual")
+        self.assertEqual(connection.getresponse().headers["Quorate-Rung"], "eventual")
 
     def test_http_settings(self):
         """Added in release 0.3.0."""

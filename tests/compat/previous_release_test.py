@@ -10,9 +10,11 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
+import corruption_support
 import previous_release
 from client_api_test import check_every_call
 from cluster import BIN, Cluster, Node, tls_environment, wait_until
+from etcd_client import GrpcClient
 from kept import check_identical, output_of, unpack, wait_version
 from previous_release import FEATURE_VERSION
 
@@ -108,6 +110,23 @@ class PreviousRelease(unittest.TestCase):
             )
             self.assertEqual(done.returncode, 0, f"{words}: {done.stderr}")
             self.assertIn(expected, done.stdout, words)
+
+    def test_the_http_addresses_beside_an_old_leader(self) -> None:
+        cluster = Cluster(3)
+        cluster[3].binary = self.old
+        self.enterContext(cluster).wait_ready()
+        cluster.administer("leader", "move", "3")
+
+        def lists(*nodes: Node) -> bool:
+            members = json.loads(cluster[1].http("/v1/members", timeout=30)[1])["members"]
+            urls = [f"http://{node.http_endpoint}" if node in nodes else None for node in cluster]
+            return [member["http_url"] for member in members] == urls
+
+        wait_until(lambda: lists(cluster[1], cluster[2]), 30, cluster.logs)
+        self.restart(cluster[2], self.old)
+        wait_until(lambda: lists(cluster[1]), 30, cluster.logs)
+        self.restart(cluster[3], self.new)
+        wait_until(lambda: lists(cluster[1], cluster[3]), 30, cluster.logs)
 
     def test_a_hold_below_the_minimum_must_be_released_first(self) -> None:
         held = (HOLD, str(LOW_HOLD))
@@ -212,6 +231,67 @@ def outcome_of(reply: Json) -> object:
     fields = "operation", "key", "found", "value", "index"
     results = [[result.get(field) for field in fields] for result in reply.get("results", [])]
     return reply["index"], reply.get("succeeded"), reply.get("number"), results
+
+
+class DescendingScans(unittest.TestCase):
+    """Only node 1 runs this release. The others would ignore the order, and node 2 leads."""
+
+    SCAN = "scan", "k/", "--descending", "--keys-only"
+    KEYS = sorted((key.encode() for key in corruption_support.RECORDS), reverse=True)
+
+    def setUp(self) -> None:
+        self.cluster = Cluster(3, flags=corruption_support.FLAGS)
+        self.cluster[2].binary = self.cluster[3].binary = previous_release.program("quorated")
+        self.cluster.serve_etcd()
+        self.enterContext(self.cluster).wait_ready()
+        self.cluster.enable_history("")
+        corruption_support.load(self.cluster)
+        self.cluster.administer("leader", "move", "2")
+
+    def expect_unsupported(self, *flags: str) -> None:
+        code, out, error = self.cluster.quorate(*self.SCAN, *flags)
+        self.assertEqual((code, out), (1, b""), error)
+        self.assertIn(b"UNSUPPORTED", error)
+
+    def test_only_the_upgraded_node_serves_them(self) -> None:
+        token = json.loads(output_of(self.cluster, "--json", "get", "k/0000"))["token"]
+        for level in "strong", "strong-local", "bounded:10s", "eventual", f"session:{token}", f"as-of:{token}":
+            for ids in (), (2,), (3,):
+                code, out, error = self.cluster.quorate(*self.SCAN, "--read", level, ids=ids)
+                self.assertTrue((code, out.split()) == (0, self.KEYS), (level, ids, error))
+            self.expect_unsupported("--read", level, "--node", "2")
+            status, body = self.cluster[1].http(f"/v1/keys?prefix=k/&descending&keys-only&limit=1&read={level}")
+            self.assertEqual((status, json.loads(body)["key"].encode()), (200, self.KEYS[0]))
+        self.assertEqual(self.cluster[1].http("/v1/keys?prefix=k/&descending&node=3")[0], 501)
+
+        self.cluster[1].pause()  # No other node may win the race.
+        self.assertEqual(self.cluster.quorate(*self.SCAN, "--read", "eventual")[1], b"")
+        self.cluster[1].resume()
+
+    def test_an_interrupted_scan_does_not_continue_at_an_old_node(self) -> None:
+        command = [BIN / "quorate", "--endpoints", self.cluster.endpoints(), "--deadline", "30s", *self.SCAN[:3]]
+        with subprocess.Popen(
+            [*command, "--page=50"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0
+        ) as scan:
+            assert scan.stdout is not None
+            start = scan.stdout.read(1)
+            self.assertEqual(self.cluster[1].terminate(), 0)
+            self.cluster[1].binary = self.cluster[2].binary
+            self.cluster[1].start()
+            self.cluster.wait_ready()
+            rest, error = scan.communicate(timeout=60)
+        keys = [line.split(b"\t")[0] for line in (start + rest).splitlines()]
+        self.assertEqual(keys, self.KEYS[: len(keys)])
+        self.assertIn(b"UNSUPPORTED", error)
+        self.expect_unsupported()
+
+    def test_the_etcd_port_sorts_what_it_must_read_from_the_old_leader(self) -> None:
+        corruption_support.damage(self.cluster[1])
+        client = GrpcClient(self.cluster[1].etcd_address)
+        self.addCleanup(client.close)
+        read = {"request_range": {"key": "k/", "range_end": "k0", "sort_order": "DESCEND"}}
+        reply = client.call("Txn", success=[{"request_put": {"key": "other"}}, read])
+        self.assertEqual([kv.key for kv in reply.responses[1].response_range.kvs], self.KEYS)
 
 
 class KeyedTransactions(unittest.TestCase):

@@ -21,7 +21,9 @@ VARIED_ELSEWHERE = {
 }
 EXCUSED = {
     "they do not change a running node": "help version config print-config",
-    "they only identify or locate a node": "id cluster cluster-name data-dir client-addr http-addr advertise-etcd-addr",
+    "they only identify or locate a node": (
+        "id cluster cluster-name data-dir client-addr http-addr advertise-etcd-addr advertise-http-addr"
+    ),
     "they start a new history, and a test has one": "bootstrap dev restore recover-alone short-revisions",
     "it disables features that the workloads use": "hold-feature-version",
     "they decide who may connect": (

@@ -81,6 +81,7 @@ Json AsJson(const MemberList& list) {
     one["address"] = member.address;
     one["client_address"] = member.client_address;
     one["etcd_url"] = member.etcd_url.empty() ? Json() : Json(member.etcd_url);
+    one["http_url"] = member.http_url.empty() ? Json() : Json(member.http_url);
     one["role"] = ToString(member.role);
     one["next_role"] = ToString(member.next_role);
     one["directory"] = member.directory.empty() ? Json() : Json(member.directory);

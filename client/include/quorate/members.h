@@ -37,6 +37,8 @@ struct MemberInfo {
   // Where it serves the etcd API, such as "http://host:port". Any node sets this field. Empty: the
   // port is off, or the URL is not known.
   std::string etcd_url{};
+  // The same for the HTTP API. Empty: it serves only its own machine, or the URL is not known.
+  std::string http_url{};
 };
 
 struct MemberList {

@@ -61,6 +61,7 @@ HTTP_GENERATORS: Generators = {
     **_route("GET /v1/leases/{id}", lambda stock: [(f"{lease}?keys", b"") for lease in stock.leases]),
     **_route("PATCH /v1/leases/{id}", lambda stock: [(str(lease), b"") for lease in stock.leases]),
     **_route("DELETE /v1/leases/{id}", lambda stock: [(str(lease), b"") for lease in (SPARE_LEASE, *stock.leases[1:])]),
+    **_route("GET /v1/members", lambda _: [("", b"")]),
     **_route("GET /v1/openapi.json", lambda _: [("", b"")]),
 }
 

@@ -136,6 +136,16 @@ void AddHeaders(HttpReply& reply, const WriteReply& write) {
   AddHeaders(reply, write.certificate, write.token);
 }
 
+void AddSlaHeaders(HttpReply& reply, const ReadReply& read, const Sla& sla) {
+  if (read.rung >= sla.size()) return;
+  reply.headers.emplace_back("Quorate-Rung", ToString(sla[read.rung].level));
+  std::string codes;
+  for (const Miss& miss : read.misses) {
+    codes.append(codes.empty() ? "" : ", ").append(ToString(miss.error.code));
+  }
+  if (!codes.empty()) reply.headers.emplace_back("Quorate-Misses", std::move(codes));
+}
+
 void AddETag(HttpReply& reply, std::uint64_t revision) {
   reply.headers.emplace_back("ETag", '"' + std::to_string(revision) + '"');
 }

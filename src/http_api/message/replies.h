@@ -32,6 +32,8 @@ void AddHeaders(HttpReply& reply, const Certificate& certificate, const Token& t
 // The token is for this read alone. The client library's token covers the reads of all callers.
 void AddHeaders(HttpReply& reply, const ReadReply& read);
 void AddHeaders(HttpReply& reply, const WriteReply& write);
+// Names the step that was met, and the errors of those before it. Adds nothing without an SLA.
+void AddSlaHeaders(HttpReply& reply, const ReadReply& read, const Sla& sla);
 // The ETag is the index of the key's last write.
 void AddETag(HttpReply& reply, std::uint64_t revision);
 

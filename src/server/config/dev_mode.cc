@@ -2,8 +2,6 @@
 
 #include <spdlog/fmt/fmt.h>
 
-#include <boost/asio/ip/address.hpp>
-
 #include "client/common/shell_word.h"
 #include "src/flags/environment.h"
 
@@ -34,16 +32,11 @@ Parsed<Flags> WithDevDefaults(Flags flags,
 }
 
 bool MayHaveUsersWithoutTls(const ServerOptions& options) {
-  const auto is_loopback = [](const HostPort& address) {
-    boost::system::error_code not_an_address;
-    const auto parsed = boost::asio::ip::make_address(address.host, not_an_address);
-    return not_an_address ? address.host == "localhost" : parsed.is_loopback();
-  };
   // The console is recognized by its socket, so it must dial its node directly.
   return options.dev && !options.tls.enabled() && options.http_api_routes.empty() &&
-         is_loopback(options.client_address) && is_loopback(options.peer_address) &&
-         is_loopback(options.http_address) &&
-         (!options.etcd.enabled() || is_loopback(options.etcd.address));
+         IsLoopback(options.client_address) && IsLoopback(options.peer_address) &&
+         IsLoopback(options.http_address) &&
+         (!options.etcd.enabled() || IsLoopback(options.etcd.address));
 }
 
 std::string DevModeBanner(const ServerOptions& options) {

@@ -1,6 +1,8 @@
 #include "src/server/config/flags.h"
 
 #include <algorithm>
+#include <boost/asio/ip/address.hpp>
+#include <optional>
 #include <utility>
 
 #include "client/common/quantity.h"
@@ -148,6 +150,20 @@ void CompleteEtcdTls(const Flags& flags, FlagErrors& errors, ServerOptions& opti
       !files.ca.empty() && options.tls.require_client_certificate;
 }
 
+// Checks an advertised URL, and adds the default scheme for the port's TLS options.
+void CompleteUrl(const std::string& flag, const TlsOptions& port, FlagErrors& errors,
+                 PortUrl& url) {
+  if (const auto valid = ValidatePublishedHost(url.address); !valid)
+    errors.Add(flag, valid.error());
+  if (IsWildcard(url.address)) {
+    errors.Add(flag,
+               "'" + url.ToString() + "' is a wildcard address, which clients cannot connect to");
+  }
+  // During a migration to TLS, clients that still use plaintext must be able to follow the URL.
+  const bool requires_tls = port.enabled() && !port.allow_plaintext;
+  if (url.scheme.empty()) url.scheme = requires_tls ? "https" : "http";
+}
+
 // Uses the completed addresses and TLS options.
 void CompleteEtcd(const Flags& flags, FlagErrors& errors, ServerOptions& options) {
   EtcdOptions& etcd = options.etcd;
@@ -160,22 +176,35 @@ void CompleteEtcd(const Flags& flags, FlagErrors& errors, ServerOptions& options
   options.replica.raft.append_spacing /= 4;
   etcd.advertised.address = etcd.address;
   if (!flags.advertise_etcd_addr.empty()) {
-    etcd.advertised = *ParseEtcdUrl(flags.advertise_etcd_addr);
+    etcd.advertised = *ParsePortUrl(flags.advertise_etcd_addr);
   } else if (IsWildcard(etcd.address)) {
     etcd.advertised.address.host = options.advertised_client_address.host;
   }
-  if (const auto valid = ValidatePublishedHost(etcd.advertised.address); !valid) {
-    errors.Add("advertise-etcd-addr", valid.error());
+  CompleteUrl("advertise-etcd-addr", options.etcd_port_tls(), errors, etcd.advertised);
+}
+
+// Where clients of other members find /v1/. A loopback address would name their own machine, unless
+// the members share it.
+std::optional<PortUrl> DefaultHttpUrl(const ServerOptions& options) {
+  const auto listed = options.cluster.find(options.id);
+  const HostPort& peer = listed == options.cluster.end() ? options.peer_address : listed->second;
+  const HostPort& client = options.advertised_client_address;
+  HostPort address = options.http_address;
+  if (IsWildcard(address)) {
+    address.host = !options.http_api ? "127.0.0.1" : (IsLoopback(client) ? peer : client).host;
   }
-  if (IsWildcard(etcd.advertised.address)) {
-    errors.Add("advertise-etcd-addr",
-               "'" + flags.advertise_etcd_addr +
-                   "' is a wildcard address, which clients cannot connect to");
-  }
-  // During a migration to TLS, clients that still use plaintext must be able to follow the URL.
-  const TlsOptions& port = options.etcd_port_tls();
-  const bool requires_tls = port.enabled() && !port.allow_plaintext;
-  if (etcd.advertised.scheme.empty()) etcd.advertised.scheme = requires_tls ? "https" : "http";
+  const bool reachable =
+      IsLoopback(address) ? IsLoopback(peer) : options.http_api && !IsWildcard(address);
+  const bool usable = reachable && ValidatePublishedHost(address);
+  return usable ? std::optional(PortUrl{.scheme = "", .address = address}) : std::nullopt;
+}
+
+// Uses the completed addresses and TLS options.
+void CompleteHttp(const Flags& flags, FlagErrors& errors, ServerOptions& options) {
+  std::optional<PortUrl>& url = options.advertised_http;
+  url = flags.advertise_http_addr.empty() ? DefaultHttpUrl(options)
+                                          : *ParsePortUrl(flags.advertise_http_addr);
+  if (url) CompleteUrl("advertise-http-addr", options.tls, errors, *url);
 }
 
 void CompleteTuning(const Flags& flags, FlagErrors& errors, ServerOptions& options) {
@@ -239,9 +268,16 @@ Parsed<ServerOptions> BuildOptions(const Flags& flags,
   CompleteTls(flags, errors, options);
   CompleteEtcdTls(flags, errors, options);
   CompleteEtcd(flags, errors, options);
+  CompleteHttp(flags, errors, options);
   CompleteTuning(flags, errors, options);
   if (!errors.first().empty()) return tl::make_unexpected(errors.first());
   return options;
+}
+
+bool IsLoopback(const HostPort& address) {
+  boost::system::error_code not_an_address;
+  const auto parsed = boost::asio::ip::make_address(address.host, not_an_address);
+  return not_an_address ? address.host == "localhost" : parsed.is_loopback();
 }
 
 // A default is accepted, because --print-config writes every setting.

@@ -16,6 +16,7 @@ struct Flags {
   ServerOptions options;
   std::string join;
   bool short_revisions = false;
+  std::string advertise_http_addr;
   std::string advertise_etcd_addr;
   std::string tls;
   std::string tls_clients;
@@ -26,6 +27,9 @@ struct Flags {
 // set. The error message starts with that place.
 Parsed<ServerOptions> BuildOptions(const Flags& flags,
                                    const std::function<std::string(const std::string&)>& source);
+
+// Judges only the text, and resolves no name.
+bool IsLoopback(const HostPort& address);
 
 // The flags that are set but have no effect without --etcd-addr.
 std::vector<std::string> UnusedEtcdFlags(const ServerOptions& options);

@@ -15,6 +15,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -26,7 +27,7 @@
 #include "src/memory/plan.h"
 #include "src/node/replica.h"
 #include "src/server/net/transport_security.h"
-#include "src/server/peer/etcd_urls.h"
+#include "src/server/peer/port_url.h"
 #include "src/server/service/service.h"
 #include "src/server/tracing/trace_options.h"
 #include "src/server/util/logger.h"
@@ -38,7 +39,7 @@ namespace quorate::server {
 
 struct EtcdOptions {
   HostPort address{};  // listen address
-  EtcdUrl advertised{};
+  PortUrl advertised{};
   quorate::Level serializable = quorate::kEventual;  // the level of `serializable` reads
   std::size_t max_connections = 10'000;
   raft::Duration token_ttl = std::chrono::hours(24);  // 0: unlimited
@@ -72,6 +73,7 @@ struct ServerOptions {
   HostPort client_address;             // listen address
   HostPort advertised_client_address;  // announced to clients and peers
   HostPort http_address{"127.0.0.1", 7201};
+  std::optional<PortUrl> advertised_http;    // absent if /v1/ serves only this machine
   bool http_api = false;                     // serves /v1/ to other machines too
   std::set<std::string> http_allowed_hosts;  // in lower case
   // Maps advertised client addresses to the addresses that the HTTP API connects to.

@@ -74,6 +74,9 @@ std::set<std::string> OwnHostNames(const ServerOptions& options) {
         options.advertised_client_address.host, options.peer_address.host}) {
     names.insert(http_api::NormalizeHostName(name));
   }
+  if (const auto& url = options.advertised_http) {
+    names.insert(http_api::NormalizeHostName(url->address.host));
+  }
   return names;
 }
 
@@ -143,7 +146,7 @@ HttpRouter::HttpRouter(const Deps& deps)
       http_io_(deps.http_io),
       progress_(deps.progress),
       load_(deps.load),
-      api_(deps.http_io, ClusterOptionsOf(deps),
+      api_(deps.http_io, deps.options.id, ClusterOptionsOf(deps),
            {.allow_remote = deps.options.http_api,
             .host_names = OwnHostNames(deps.options),
             .certificate_names = [security = deps.security] { return security.HostNames(); }},

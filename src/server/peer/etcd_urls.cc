@@ -3,24 +3,9 @@
 #include <sstream>
 #include <utility>
 
+#include "src/server/peer/port_url.h"
+
 namespace quorate::server {
-
-std::string EtcdUrl::ToString() const {
-  return (scheme.empty() ? "" : scheme + "://") + address.ToString();
-}
-
-Parsed<EtcdUrl> ParseEtcdUrl(std::string_view text) {
-  constexpr std::string_view kSeparator = "://";
-  std::string scheme;
-  if (const std::size_t end = text.find(kSeparator); end != std::string_view::npos) {
-    scheme = text.substr(0, end);
-    if (scheme != "http" && scheme != "https") {
-      return tl::make_unexpected(Quoted(text) + " has an unknown scheme: use http:// or https://");
-    }
-    text.remove_prefix(end + kSeparator.size());
-  }
-  return ParseHostPort(text).map([&](const HostPort& address) { return EtcdUrl{scheme, address}; });
-}
 
 EtcdUrls::EtcdUrls(const std::string& saved) {
   std::istringstream lines(saved);
@@ -33,8 +18,7 @@ EtcdUrls::EtcdUrls(const std::string& saved) {
 }
 
 void EtcdUrls::Set(raft::NodeId member, std::string_view url) {
-  const Parsed<EtcdUrl> parsed = ParseEtcdUrl(url);
-  std::string text = parsed && !parsed->scheme.empty() ? parsed->ToString() : "";
+  std::string text = CompleteUrlOrEmpty(url);
   if (text == Find(member)) return;
   unsaved_ = true;
   if (text.empty()) {

@@ -8,20 +8,9 @@
 #include <string>
 #include <string_view>
 
-#include "client/common/address.h"
 #include "raft/types.h"
 
 namespace quorate::server {
-
-struct EtcdUrl {
-  std::string scheme;  // "http", "https", or empty if the text had none
-  HostPort address;
-
-  std::string ToString() const;
-};
-
-// Parses "[SCHEME://]HOST:PORT".
-Parsed<EtcdUrl> ParseEtcdUrl(std::string_view text);
 
 class EtcdUrls {
  public:

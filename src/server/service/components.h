@@ -56,7 +56,8 @@ struct ServiceComponents {
         salvage({deps.replica, reads}),
         observe(
             {requests, responder, replies, sessions, salvage, deps.document, deps.document_names}),
-        members({deps.replica, authorizer, deps.addresses, requests, responder, deps.status}),
+        members({deps.replica, authorizer, deps.addresses, deps.http_urls, requests, responder,
+                 deps.status}),
         leader_transfer({deps.replica, requests, responder, deps.successors}),
         watch({deps.replica, authorizer, requests, responder, reads}),
         access({deps.replica, authorizer, requests, responder, replies}) {}

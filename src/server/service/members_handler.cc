@@ -209,6 +209,8 @@ void MembersHandler::Reply(const Request& request) const {
   for (wire::MemberStatus& member : *list.mutable_members()) {
     const auto address = deps_.addresses.find(member.id());
     if (address != deps_.addresses.end()) member.set_client_address(address->second);
+    const auto url = deps_.http_urls.find(member.id());
+    if (url != deps_.http_urls.end()) member.set_http_url(url->second);
     const auto peer = std::find_if(status.peers().begin(), status.peers().end(),
                                    [&](const auto& item) { return item.id() == member.id(); });
     if (member.id() == status.id()) {

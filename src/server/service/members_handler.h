@@ -31,6 +31,7 @@ class MembersHandler {
     Replica& replica;
     const Authorizer& authorizer;
     const std::map<raft::NodeId, std::string>& addresses;  // known client addresses of members
+    const std::map<raft::NodeId, std::string>& http_urls;
     RequestTracker& requests;
     Responder& responder;
     std::function<wire::NodeStatus()> status;

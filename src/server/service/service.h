@@ -86,6 +86,7 @@ class Service {
     Metrics& metrics;
     Replica& replica;
     const ClientAddresses& addresses;
+    const ClientAddresses& http_urls;  // the same for /v1/
     std::function<wire::NodeStatus()> status;
     // Returns a diagnostic document (status/monitor.h), or nullopt for an unknown name.
     std::function<std::optional<std::string>(std::string_view name)> document;

@@ -55,7 +55,7 @@ MEANINGS = {
         "quorated": "config cluster data-dir join recover-alone hold-feature-version client-addr advertise-client-addr "
         "peer-addr peer-route http-allowed-hosts http-api-route etcd-addr advertise-etcd-addr etcd-version "
         "etcd-tls-certificate etcd-tls-key etcd-tls-authority zone tls-authority tls-ca tls-certificate "
-        "tls-key log-file otlp-endpoint",
+        "tls-key log-file otlp-endpoint advertise-http-addr",
         "quorate-workload": "control endpoints history http-ports tls-authority tls-ca tls-certificate tls-key tls-name user",
     },
     "an error after parsing": {"quorated": "restore"},
