@@ -95,6 +95,7 @@ constexpr Habit kForeignFlags[] = {
     {"get scan export", "rev as-of", "use --read as-of:INDEX, after quorate history on"},
     {"get scan", "consistency stale", "choose a level with --read, such as --read eventual"},
     {"scan", "keys", "did you mean --keys-only?"},
+    {"scan", "order reverse", "did you mean --descending?"},
     {"scan", "recurse", "scan always lists every key with the prefix, so omit the flag"},
     {"put cas", "ex px expire", "a key has its own TTL: use --ttl, such as --ttl 30s"},
     {"put", "ignore-value", "to change only the TTL, use quorate touch KEY 30s"},

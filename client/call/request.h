@@ -53,6 +53,7 @@ struct ScanRequest {
   std::uint32_t page_items = 0;
   bool count_only = false;
   bool keys_only = false;
+  bool descending = false;
   std::uint64_t limit = 0;
   bool single_page = false;
   std::string separator{};

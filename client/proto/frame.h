@@ -24,7 +24,7 @@ class MessageLite;
 namespace quorate::wire {
 
 inline constexpr std::uint8_t kProtocolVersion = 1;
-inline constexpr std::uint32_t kScanVersion = 2;      // HelloReply.scan_version
+inline constexpr std::uint32_t kScanVersion = 3;      // HelloReply.scan_version
 inline constexpr std::size_t kFrameHeaderBytes = 20;  // up to and including the header length
 
 // The values are on the wire: never renumber. A reply has its request's type and id.

@@ -25,7 +25,11 @@ void ScanProgress::Advance(const ScanPage& page) {
   count_ += options_.count_only ? page.count : page.items.size();
   has_history_ = options_.level.as_of || (!page.items.empty() && page.items.back().version != 0);
   if (page.items.empty()) return;
-  range_.first = BoundAfter(page.items.back());
+  if (options_.descending) {
+    range_.last = page.items.back().key;
+  } else {
+    range_.first = BoundAfter(page.items.back());
+  }
   reopened_ = 0;
 }
 

@@ -36,6 +36,7 @@ ScanOptions ScanOptionsOf(const Exchange& exchange) {
   options.level = parameters.level();
   options.count_only = parameters.count;
   options.keys_only = parameters.keys_only;
+  options.descending = parameters.descending;
   options.separator = parameters.separator;
   options.prefix_bytes = parameters.prefix ? parameters.prefix->size() : 0;
   // One more key tells whether any follow.

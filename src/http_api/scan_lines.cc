@@ -32,13 +32,14 @@ HttpChunk ScanLines::Format(const ScanPage& page, std::uint64_t count) {
   std::optional<std::string> next;
   for (const Item& item : page.items) {
     if (ReachedLimit()) {
-      next = item.key;
+      next = descending_ ? key_at_limit_ : item.key;  // `to` is exclusive, and `from` is not
       break;
     }
     JsonLine line(std::move(lines));
     AddScanItem(line, item, keys_only_);
     lines = std::move(line).Finish();
     ++seen_;
+    if (ReachedLimit()) key_at_limit_ = item.key;
   }
   if (count_only_) seen_ = count;
   const bool satisfied = end_marker_ ? next.has_value() : ReachedLimit();

@@ -15,8 +15,8 @@ namespace quorate::http_api {
 
 inline constexpr std::string_view kNdjson = "application/x-ndjson";
 
-// The last line of a complete reply, if the caller asks for it. `next` is the first key that the
-// limit excluded.
+// The last line of a complete reply, if the caller asks for it. `next` is the bound of the keys
+// that the limit excluded.
 std::string EndMarker(std::uint64_t count, const std::optional<std::string>& next = {});
 // The size of a page's lines, unless they need escapes.
 std::size_t EstimateLines(const ScanPage& page);
@@ -27,6 +27,7 @@ class ScanLines {
   explicit ScanLines(const Parameters& parameters)
       : keys_only_(parameters.keys_only),
         count_only_(parameters.count),
+        descending_(parameters.descending),
         end_marker_(parameters.end_marker),
         limit_(parameters.limit) {}
 
@@ -40,9 +41,11 @@ class ScanLines {
 
   bool keys_only_;
   bool count_only_;
+  bool descending_;
   bool end_marker_;
-  std::uint64_t limit_;         // 0 means no limit
-  std::uint64_t seen_ = 0;      // keys so far
+  std::uint64_t limit_;     // 0 means no limit
+  std::uint64_t seen_ = 0;  // keys so far
+  std::string key_at_limit_;
   std::string_view held_back_;  // the end of the previous chunk's last line
 };
 

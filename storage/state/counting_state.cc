@@ -26,6 +26,10 @@ class CountingCursor final : public Cursor {
     cursor_->Seek(target);
     Load();
   }
+  void Approach(std::string_view target) override {
+    cursor_->Approach(target);
+    Load();
+  }
   Status status() const override { return cursor_->status(); }
 
  private:
@@ -78,9 +82,10 @@ Result<std::optional<std::string>> CountingState::GetRow(std::string_view name) 
   return found;
 }
 
-Result<std::unique_ptr<Cursor>> CountingState::NewCursor(Family family, std::string_view first,
-                                                         std::string_view last) const {
-  Result<std::unique_ptr<Cursor>> opened = state_.NewCursor(family, first, last);
+Result<std::unique_ptr<Cursor>> CountingState::NewOrderedCursor(KeyOrder order, Family family,
+                                                                std::string_view first,
+                                                                std::string_view last) const {
+  Result<std::unique_ptr<Cursor>> opened = state_.NewOrderedCursor(order, family, first, last);
   if (!opened) return opened;
   return std::make_unique<CountingCursor>(std::move(*opened), work_);
 }

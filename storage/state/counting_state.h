@@ -23,7 +23,12 @@ class CountingState final : public ReadableState {
   Result<std::optional<SharedRecord>> GetHead(std::string_view key) const override;
   Result<std::optional<std::string>> GetRow(std::string_view name) const override;
   Result<std::unique_ptr<Cursor>> NewCursor(Family family, std::string_view first,
-                                            std::string_view last) const override;
+                                            std::string_view last) const override {
+    return NewOrderedCursor(kAscending, family, first, last);
+  }
+  Result<std::unique_ptr<Cursor>> NewOrderedCursor(KeyOrder order, Family family,
+                                                   std::string_view first,
+                                                   std::string_view last) const override;
   const ReadableState& Uncounted() const override { return state_.Uncounted(); }
 
  private:

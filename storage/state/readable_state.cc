@@ -31,9 +31,16 @@ Result<std::optional<SharedRecord>> ReadableState::GetShared(std::string_view ke
   return SharedRecord::Encode(*record, record->value);
 }
 
-Status ReadableState::ForEach(std::string_view first, std::string_view last,
-                              const Visitor& visit) const {
-  const Result<std::unique_ptr<Cursor>> opened = NewCursor(Family::kRecords, first, last);
+Result<std::unique_ptr<Cursor>> ReadableState::NewOrderedCursor(KeyOrder order, Family family,
+                                                                std::string_view first,
+                                                                std::string_view last) const {
+  if (order.descending) return Fail(ErrorCode::kInvalid, "only a view has descending cursors");
+  return NewCursor(family, first, last);
+}
+
+Status ReadableState::Visit(std::string_view first, std::string_view last, VisitOptions options,
+                            const Visitor& visit) const {
+  const auto opened = NewOrderedCursor(options.order, Family::kRecords, first, last);
   if (!opened) return Forward(opened);
   Cursor& cursor = **opened;
   for (; cursor.Valid(); cursor.Next()) {

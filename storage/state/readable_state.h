@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "base/result.h"
+#include "storage/state/key_order.h"
 #include "storage/state/record.h"
 #include "storage/state/stored_record.h"
 
@@ -19,8 +20,8 @@ namespace quorate::storage {
 // Records are the users' keys. Rows are internal data, such as sessions, leases and history.
 enum class Family : std::uint8_t { kRecords, kRows };
 
-// Iterates over a range of one family in byte order. When Valid() is false, status() tells an error
-// from the end of the range. For one thread.
+// Iterates over a range of one family in byte order, or in its reverse. When Valid() is false,
+// status() tells an error from the end of the range. For one thread.
 class Cursor {
  public:
   virtual ~Cursor() = default;
@@ -41,8 +42,13 @@ class Cursor {
     return {whole, whole.size()};
   }
   virtual void Next() = 0;
-  // Moves to the first key at or after `target`. Requires Valid() and `target` > key().
+  // Moves to the first key at or after `target`. Requires Valid() and `target` > key(). A
+  // descending cursor moves to the highest key below `target`, which must not be above key().
   virtual void Seek(std::string_view target) = 0;
+  // Lets a descending cursor skip rows above `target`, so that few steps remain to the lowest of
+  // them. It suits only rows that are written in ascending order and have not been deleted: another
+  // lowest row may be skipped too, and a deleted one above `target` may reappear. Requires Valid().
+  virtual void Approach(std::string_view /*target*/) {}
   virtual Status status() const = 0;
 };
 
@@ -69,17 +75,30 @@ class ReadableState {
   // The cursor copies the bounds. It must not be used after this object is written to or destroyed.
   virtual Result<std::unique_ptr<Cursor>> NewCursor(Family family, std::string_view first,
                                                     std::string_view last) const = 0;
+  // Only views can descend. Other states fail with kInvalid.
+  virtual Result<std::unique_ptr<Cursor>> NewOrderedCursor(KeyOrder order, Family family,
+                                                           std::string_view first,
+                                                           std::string_view last) const;
 
   // The arguments are valid only during the call. Returns false to stop.
   using Visitor =
       std::function<bool(std::string_view key, const RecordHead& head, std::string_view value)>;
-  // Visits the records of a range in byte order.
-  virtual Status ForEach(std::string_view first, std::string_view last, const Visitor& visit) const;
-  // Like ForEach(), but a value that would need a read of its own is passed as empty.
   enum class Caching : std::uint8_t { kFill, kBypass };
-  virtual Status ForEachHead(std::string_view first, std::string_view last, Caching /*caching*/,
-                             const Visitor& visit) const {
-    return ForEach(first, last, visit);
+  struct VisitOptions {
+    KeyOrder order{};
+    // If false, a value that would need a read of its own may be passed as empty.
+    bool with_values = true;
+    Caching caching = Caching::kFill;
+  };
+  // Visits the records of a range.
+  virtual Status Visit(std::string_view first, std::string_view last, VisitOptions options,
+                       const Visitor& visit) const;
+  Status ForEach(std::string_view first, std::string_view last, const Visitor& visit) const {
+    return Visit(first, last, {}, visit);
+  }
+  Status ForEachHead(std::string_view first, std::string_view last, Caching caching,
+                     const Visitor& visit) const {
+    return Visit(first, last, {.with_values = false, .caching = caching}, visit);
   }
 
   // The same state for reads that only load data early, and must not count as work.

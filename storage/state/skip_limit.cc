@@ -12,8 +12,10 @@ SkipLimit*& SkipLimitOfThread() {
 
 }  // namespace
 
-SkipLimit::SkipLimit(std::size_t max_per_cursor)
-    : outer_(std::exchange(SkipLimitOfThread(), this)), max_per_cursor_(max_per_cursor) {}
+SkipLimit::SkipLimit(std::size_t max_per_cursor, KeyOrder order)
+    : outer_(std::exchange(SkipLimitOfThread(), this)),
+      max_per_cursor_(max_per_cursor),
+      order_(order) {}
 
 SkipLimit::~SkipLimit() {
   SkipLimitOfThread() = outer_;
@@ -30,7 +32,7 @@ std::optional<std::string> SkipLimit::TakeStop(Family family) {
 
 void SkipLimit::StopAt(Family family, std::string_view name) {
   std::optional<std::string>& stop = stops_[static_cast<std::size_t>(family)];
-  if (!stop || name < *stop) stop = name;
+  if (!stop || order_.Precedes(name, *stop)) stop = name;
 }
 
 }  // namespace quorate::storage

@@ -20,14 +20,14 @@ class SkipLimit {
   static constexpr std::size_t kOnlyCount = 0;
 
   // It replaces the current limit until it is destroyed, and then adds its count to that one.
-  explicit SkipLimit(std::size_t max_per_cursor);
+  explicit SkipLimit(std::size_t max_per_cursor, KeyOrder order = kAscending);
   ~SkipLimit();
   SkipLimit(const SkipLimit&) = delete;
   SkipLimit& operator=(const SkipLimit&) = delete;
 
   std::uint64_t skipped() const { return skipped_; }
   // Set once a cursor of this family has reached the limit. The cursor reports no error, but from
-  // this name on its rows are incomplete and must be ignored.
+  // this name on, in the order of this limit, its rows are incomplete and must be ignored.
   const std::optional<std::string>& stop(Family family) const {
     return stops_[static_cast<std::size_t>(family)];
   }
@@ -44,6 +44,7 @@ class SkipLimit {
  private:
   SkipLimit* const outer_;
   const std::size_t max_per_cursor_;
+  const KeyOrder order_;
   std::uint64_t skipped_ = 0;
   std::array<std::optional<std::string>, 2> stops_;
 };

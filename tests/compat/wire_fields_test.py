@@ -107,6 +107,8 @@ class Fields(unittest.TestCase):
         )
         self.assertEqual(after(first).code, Code.CURSOR_EXPIRED)
         self.assertEqual(wire.first(scan(*listing, (10, 1)).result, 5), b"d/b/")  # single_page and resume
+        last = wire.decode(wire.first(scan(*listing, (14, 1)).result, 1))  # descending
+        self.assertEqual(wire.first(last, 1), b"d/d")
         for _ in range(20):  # more than a connection may keep open
             page = scan(*listing)
             self.assertEqual(scan((7, wire.first(page.result, 3)), (13, 1)).code, Code.OK)  # close

@@ -65,6 +65,16 @@ TEST_F(ReadFaults, ScansAndCounts) {
   }
 }
 
+TEST_F(ReadFaults, DescendingScans) {
+  const auto add = [&](std::string_view key, const RecordHead&, std::string_view value) {
+    out_.append(key).append(value);
+    return true;
+  };
+  const auto add_past = [&](const PastKey& past) { return add(past.key, {}, past.value); };
+  Check([&] { return view_->Visit("", "", {.order = kDescending}, add); });
+  Check([&] { return ForEachAsOf(*view_, "k", "l", kPast, add_past, true, nullptr, kDescending); });
+}
+
 TEST_F(ReadFaults, AValidCursorHasMissedNothing) {
   for (const Family family : {Family::kRecords, Family::kRows}) {
     Check([&] {

@@ -53,6 +53,11 @@ std::string Line(const std::string& key, bool present, const wire::RecordMeta& m
   return Line(key, present ? std::optional(head) : std::nullopt, value);
 }
 
+Lines InOrder(storage::KeyOrder order, Lines ascending) {
+  if (order.descending) std::ranges::reverse(ascending);
+  return ascending;
+}
+
 // Thrown when a read fails. A view may expire during flushes, and is then not checked.
 struct ReadFailed {};
 
@@ -75,6 +80,17 @@ class PastReader {
         at_(view.at().index),
         floor_(steps_[at_].history.floor) {}
 
+  void CheckDescendingScan() const {
+    Lines scanned;
+    const auto add = [&](std::string_view key, const auto& head, std::string_view value) {
+      scanned.push_back(Line(key, head, value));
+      return true;
+    };
+    Must(view_.Visit(range_.first(), range_.last(), {.order = storage::kDescending}, add));
+    EXPECT_EQ(scanned, InOrder(storage::kDescending, RecordsAt(at_)))
+        << "descending at index " << at_;
+  }
+
   void CheckAsOf(raft::Index index) const {
     std::set<std::string> changed;
     for (const auto& [at, key] : Changes(index, at_)) changed.insert(key);
@@ -90,22 +106,24 @@ class PastReader {
       const auto [record, later] = Must(storage::GetAsOf(view_, key, index));
       got.push_back(Line(key, record, record ? record->value : "") + suffix(later));
     }
-    Lines scanned;
-    Must(storage::ForEachAsOf(view_, range_.first(), range_.last(), index, [&](const auto& past) {
-      if (past.head || past.changed) {
-        scanned.push_back(Line(past.key, past.head, past.value) + suffix(past.changed));
-      }
-      return true;
-    }));
     EXPECT_EQ(got, expected) << "gets as of " << index << " at index " << at_;
-    EXPECT_EQ(scanned, expected) << "scan as of " << index << " at index " << at_;
+    for (const storage::KeyOrder order : {storage::kAscending, storage::kDescending}) {
+      Lines scanned;
+      const auto add = [&](const storage::PastKey& past) {
+        if (past.head || past.changed) {
+          scanned.push_back(Line(past.key, past.head, past.value) + suffix(past.changed));
+        }
+        return true;
+      };
+      Must(storage::ForEachAsOf(view_, range_.first(), range_.last(), index, add,
+                                /*with_values=*/true, nullptr, order));
+      EXPECT_EQ(scanned, InOrder(order, expected)) << "scan as of " << index << " at index " << at_;
+    }
   }
 
-  void CheckBothScans(raft::Index index, storage::DeletedKeys& deleted) const {
-    Lines expected;
-    for (const auto& [key, record] : steps_[index].keys) {
-      if (InRange(range_, key)) expected.push_back(Line(key, steps_[index].keys));
-    }
+  void CheckBothScans(raft::Index index, storage::KeyOrder order,
+                      storage::DeletedKeys& deleted) const {
+    const Lines expected = InOrder(order, RecordsAt(index));
     const auto scan = [&](const storage::NextDeletedKey& next_deleted) {
       Lines lines;
       const auto add = [&](const storage::PastKey& past) {
@@ -113,7 +131,7 @@ class PastReader {
         return true;
       };
       Must(storage::ForEachAsOf(view_, range_.first(), range_.last(), index, add,
-                                /*with_values=*/true, next_deleted));
+                                /*with_values=*/true, next_deleted, order));
       return lines;
     };
     EXPECT_EQ(scan(nullptr), expected) << "scan as of " << index << " at index " << at_;
@@ -162,6 +180,14 @@ class PastReader {
   }
 
  private:
+  Lines RecordsAt(raft::Index index) const {
+    Lines lines;
+    for (const auto& [key, record] : steps_[index].keys) {
+      if (InRange(range_, key)) lines.push_back(Line(key, steps_[index].keys));
+    }
+    return lines;
+  }
+
   std::vector<std::pair<raft::Index, std::string>> Changes(raft::Index after,
                                                            raft::Index through) const {
     std::vector<std::pair<raft::Index, std::string>> changes;
@@ -275,6 +301,9 @@ void CheckPast(const storage::StateMachine& state, const Timeline& timeline,
   const storage::HistoryStatus& history = timeline.steps[at].history;
   try {
     EXPECT_EQ(Settings(Must(storage::ReadHistoryStatus(*view))), Settings(history)) << at;
+    for (const std::string& prefix : {std::string(), "k" + std::to_string(at % 10)}) {
+      PastReader(*view, timeline, PrefixRange(prefix)).CheckDescendingScan();
+    }
     if (!history.enabled || history.floor > at) return;
     const bool narrow = std::string_view("k1").starts_with(history.prefix) && random() % 2 == 0;
     const wire::KeyRange range = PrefixRange(narrow ? "k1" : history.prefix);
@@ -306,10 +335,12 @@ bool CheckRecentScan(const storage::StateView& view, const storage::ChangeLog& l
   if (const std::string last = bound(); random() % 2 == 0 && InRange(range, last)) {
     range.set_last(last);
   }
-  auto deleted = deletions.Find(log, {range.first(), range.last(), index, at});
-  if (!deleted) return false;
   try {
-    PastReader(view, timeline, range).CheckBothScans(index, *deleted);
+    for (const storage::KeyOrder order : {storage::kAscending, storage::kDescending}) {
+      auto deleted = deletions.Find(log, {range.first(), range.last(), index, at}, order);
+      if (!deleted) return false;
+      PastReader(view, timeline, range).CheckBothScans(index, order, *deleted);
+    }
     return true;
   } catch (const ReadFailed&) {
     return false;

@@ -10,12 +10,13 @@
 
 namespace quorate::property {
 
-// Checks gets, a scan, versions and watch pages for a random range and a random past index. Other
-// threads may apply and flush meanwhile.
+// Checks descending scans of the current state. Also checks gets, scans in both orders, versions
+// and watch pages for a random range and a random past index. Other threads may apply and flush
+// meanwhile.
 void CheckPast(const storage::StateMachine& state, const Timeline& timeline,
                std::mt19937_64& random);
 // Checks a scan that asks `log` for the deleted keys, and one that searches the past rows, for a
-// random range and a random past index. Returns whether the log knew the keys.
+// random range and a random past index, in both orders. Returns whether the log knew the keys.
 bool CheckRecentScan(const storage::StateView& view, const storage::ChangeLog& log,
                      const Timeline& timeline, storage::DeletionIndex& deletions,
                      std::mt19937_64& random);

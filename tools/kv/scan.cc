@@ -27,6 +27,7 @@ struct ScanArguments {
   std::uint32_t page = 0;
   bool count = false;
   bool keys_only = false;
+  bool descending = false;
 };
 
 // Replaces `lines`, which keeps its capacity from page to page.
@@ -63,16 +64,19 @@ void PrintCount(const Settings& settings, const ScanArguments& arguments, std::u
   PrintJsonReply(settings, std::move(json));
 }
 
-// `next` is the first key that was not printed, after `printed` others. Returns an empty string if
-// no options continue exactly there.
-std::string ScanResumeHint(const ScanArguments& arguments, const std::string& next,
-                           std::uint64_t printed) {
-  const std::string& from = std::max(next, arguments.from);  // A group may start before the range.
-  if (!FitsShellWord(from)) return "";
-  std::string hint = ". Use " + ShellKeyOption("--from", from);
+// `key` is the last of `received` keys. An ascending scan resumes at it, so it must stay unprinted.
+// A descending one resumes below it. Returns an empty string if no options continue exactly there.
+std::string ScanResumeHint(const ScanArguments& arguments, const std::string& key,
+                           std::uint64_t received) {
+  const bool descending = arguments.descending;
+  const std::string& bound = std::max(key, arguments.from);  // A group may start before the range.
+  if (!FitsShellWord(bound)) return "";
+  std::string hint = ". Use " + ShellKeyOption(descending ? "--to" : "--from", bound);
+  const std::uint64_t printed = descending ? received : received - 1;
   if (arguments.limit != 0) hint += " --limit " + std::to_string(arguments.limit - printed);
   hint += arguments.read.level().as_of ? " to resume" : " to resume at a later index";
-  const bool replaces = arguments.limit != 0 || !arguments.from.empty();
+  const std::string& earlier = descending ? arguments.to : arguments.from;
+  const bool replaces = arguments.limit != 0 || !earlier.empty();
   return replaces ? hint + ", in place of the earlier values" : hint;
 }
 
@@ -84,7 +88,8 @@ ExitCode Scan(const Settings& settings, const ScanArguments& arguments) {
                             .keys_only = arguments.keys_only,
                             .limit = arguments.limit,
                             .separator = arguments.separator,
-                            .prefix_bytes = arguments.prefix.size()};
+                            .prefix_bytes = arguments.prefix.size(),
+                            .descending = arguments.descending};
   PageReader reader(settings, MakeKeyRange(arguments.prefix, arguments.from, arguments.to), options);
   std::string lines;
   // --from is inclusive, so a page's last item is printed only once the next page has arrived.
@@ -95,8 +100,9 @@ ExitCode Scan(const Settings& settings, const ScanArguments& arguments) {
     page = reader.Next();
     if (!page) {
       const bool has_output = !held_key.empty() && !settings.json;
-      const std::string hint = has_output ? ScanResumeHint(arguments, held_key, reader.count() - 1) : "";
-      if (hint.empty()) std::cout << held_line;
+      const std::string hint =
+          has_output ? ScanResumeHint(arguments, held_key, reader.count()) : "";
+      if (hint.empty() || arguments.descending) std::cout << held_line;
       if (std::cout.flush() && has_output) {
         PrintError("the scan failed and the output is incomplete" + hint);
       }
@@ -123,8 +129,8 @@ Command AddScan(Syntax app) {
   auto arguments = std::make_shared<ScanArguments>();
   Syntax scan = app.Subcommand("scan", "List keys and values by prefix or range");
   scan.Option("prefix,--prefix", arguments->prefix, "Key prefix (default: all keys)").NotInConfig();
-  scan.Option("--from", arguments->from, "Start at this key (inclusive)").NotInConfig();
-  scan.Option("--to", arguments->to, "End at this key (exclusive)").NotInConfig();
+  scan.Option("--from", arguments->from, "Lower bound of the keys (inclusive)").NotInConfig();
+  scan.Option("--to", arguments->to, "Upper bound of the keys (exclusive)").NotInConfig();
   scan.Option("--separator", arguments->separator,
               "List one level: group the keys that contain this text after the prefix")
       .NotInConfig();
@@ -132,6 +138,8 @@ Command AddScan(Syntax app) {
   scan.Option("--page", arguments->page,
               "Fetch this many keys per request (0: the server's default)")
       .ShowDefault();
+  scan.Flag("--descending", arguments->descending, "List the range from its highest key down")
+      .NotInConfig();
   scan.Flag("--keys-only", arguments->keys_only, "Print keys without values").NotInConfig();
   scan.Flag("--count", arguments->count, "Print only the number of keys")
       .Excludes("--limit")
@@ -148,6 +156,7 @@ Command AddScan(Syntax app) {
       "Examples:\n"
       "  quorate scan lib\n"
       "  quorate scan config/ --separator /\n"
+      "  quorate scan audit/ --descending --limit 20\n"
       "  quorate scan --count --read bounded:1s\n"
       "  quorate scan --from bash --to bc --keys-only\n"
       "  quorate scan accounts/ --read \"as-of:$(quorate history token)\"\n"

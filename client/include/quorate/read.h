@@ -156,12 +156,15 @@ struct ScanOptions {
   // The length of that prefix, to list a part of a level. Absent: the length of the longest prefix
   // that covers the range.
   std::optional<std::size_t> prefix_bytes{};
+  // Goes through the same range from its highest key down, so `limit` selects its last keys.
+  bool descending = false;
 
   ScanOptions& Level(const quorate::Level& value) { return level = value, *this; }
   ScanOptions& PageItems(std::uint32_t value) { return page_items = value, *this; }
   ScanOptions& CountOnly(bool value = true) { return count_only = value, *this; }
   ScanOptions& KeysOnly(bool value = true) { return keys_only = value, *this; }
   ScanOptions& Limit(std::uint64_t value) { return limit = value, *this; }
+  ScanOptions& Descending(bool value = true) { return descending = value, *this; }
   ScanOptions& Separator(std::string_view value) { return separator = value, *this; }
   ScanOptions& PrefixBytes(std::size_t value) { return prefix_bytes = value, *this; }
   ScanOptions& SinglePage(bool value = true) { return single_page = value, *this; }
@@ -190,7 +193,8 @@ struct ScanPage : ReadReply {
   std::uint64_t count = 0;  // keys in this page, also with count_only
   Cursor next{};            // false: this was the last page
   bool marks_attached = false;  // true in every page from a node
-  // With single_page: the first key of the rest of the range. Empty: the scan is complete.
+  // With single_page: Range::first of the rest of the range, or its Range::last if the scan
+  // descends. Empty: the scan is complete.
   std::string resume{};
 };
 

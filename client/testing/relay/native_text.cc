@@ -290,6 +290,7 @@ CallText TextOfScan(std::string client, const wire::ScanRequest& scan) {
       ShowAndAdd({scan.first(), scan.last()}, text.facts.read) +
       ShowOptions({NumberText("limit", scan.limit()), FlagText("keys only", scan.keys_only()),
                    FlagText("count only", scan.count_only()),
+                   FlagText("descending", scan.descending()),
                    scan.separator().empty() ? "" : "separator " + ShowValue(scan.separator())});
   return text;
 }

@@ -42,7 +42,8 @@ def freshness(read: Json, ledger: Ledger) -> Problems:
 
 def contents(read: Json, ledger: Ledger) -> Problems:
     keys = read.get("keys") or ledger.keys(read["range"])
-    expected = _shown(read, ledger.items(keys, read["index"]))[: read.get("limit") or None]
+    shown = _shown(read, ledger.items(keys, read["index"]))
+    expected = (shown[::-1] if read.get("descending") else shown)[: read.get("limit") or None]
     if wrong := difference(read["items"], [] if read.get("count_only") else expected):
         yield f"returned {wrong} at index {read['index']}"
     elif read.get("count", len(expected)) != len(expected):

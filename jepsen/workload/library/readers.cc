@@ -106,7 +106,7 @@ bool ScanPages(const Actor& actor, Source& source, const Range& range, const Sca
     items.insert(items.end(), page->items.begin(), page->items.end());
     entry["count"] = count += page->count;
     if (!page->next) {
-      if (!page->resume.empty()) entry["range"][1] = page->resume;
+      if (!page->resume.empty()) entry["range"][options.descending ? 0 : 1] = page->resume;
       AddReply(*page, items, entry);
       return true;
     }
@@ -146,6 +146,7 @@ bool ScanInAnyWay(const Actor& actor, Source& source, const ScanOptions& options
                 {"limit", options.limit},
                 {"keys_only", options.keys_only},
                 {"count_only", options.count_only},
+                {"descending", options.descending},
                 {"listing", !options.separator.empty()}});
   if (actor.chance.Of(0.35)) return ScanEach(actor, source, range, options, entry);
   if (actor.chance.Of(0.35)) return ScanPages(actor, source, range, options, entry);
@@ -197,6 +198,7 @@ void ScanRange(const Actor& actor) {
   options.count_only = actor.chance.Of(0.1);
   options.keys_only = actor.chance.Of(0.15);
   options.single_page = actor.chance.Of(0.2);
+  options.descending = actor.chance.Of(0.4);
   if (actor.chance.Of(0.3)) {
     options.separator = "/";
     if (actor.chance.Of(0.3)) options.prefix_bytes = std::strlen(kData);

@@ -76,6 +76,7 @@ constexpr std::array kParameters = std::to_array<Parameter>({
         const auto& text) { return Take(ParseInteger<std::uint64_t>(text, 1), out.limit); }},
     {"count", [](auto& out, const auto& text) { return ReadSwitch(out.count, text); }},
     {"keys-only", [](auto& out, const auto& text) { return ReadSwitch(out.keys_only, text); }},
+    {"descending", [](auto& out, const auto& text) { return ReadSwitch(out.descending, text); }},
     {"separator", [](auto& out, const auto& text) { return out.separator = text, std::string(); }},
     {"end-marker", [](auto& out, const auto& text) { return ReadSwitch(out.end_marker, text); }},
     {"return-previous",

@@ -30,6 +30,7 @@ struct Parameters {
   std::uint64_t limit = 0;
   bool count = false;
   bool keys_only = false;
+  bool descending = false;
   std::string separator;
   bool end_marker = false;
   bool return_previous = false;

@@ -19,6 +19,7 @@
 #include "src/server/protocol/operations.h"
 #include "src/server/protocol/scoped_count.h"
 #include "src/server/protocol/stages.h"
+#include "storage/state/key_order.h"
 
 namespace quorate::storage {
 class StateView;
@@ -35,8 +36,9 @@ class Connection;
 // limited.
 struct Cursor {
   std::shared_ptr<storage::StateView> view;
-  std::string next;
-  std::string last;
+  storage::KeyOrder order{};
+  std::string next;  // these two are bounds in that order
+  std::string end;
   // kTotal is a count whose pages may have any size, so that known counts can be used.
   enum class Content : std::uint8_t { kRecords, kKeys, kCount, kTotal };
   Content content = Content::kRecords;
@@ -58,6 +60,8 @@ struct Cursor {
     std::uint64_t remaining = 0;
   };
   Previous previous{};
+
+  storage::KeyOrder::Range rest() const { return order.Between(next, end); }
 };
 
 // A client connection and the resources that it holds at this node. Its requests keep this object

@@ -40,6 +40,18 @@ std::string_view ListedPrefixOf(const Cursor& from, std::string_view key) {
   return key.substr(0, found == std::string_view::npos ? 0 : found + from.separator.size());
 }
 
+// Returns the bound just before a key or a group. A client may send it back, so it must be no
+// longer than a key.
+std::string StartOfItem(storage::KeyOrder order, std::string_view name, bool is_group) {
+  const bool is_prefix = is_group || name.size() >= wire::kMaxKeyBytes;
+  return is_prefix ? std::string(order.StartOf({name, PrefixEnd(name)})) : order.Before(name);
+}
+
+// Whether the range continues after `passed`, the end of a key or a group.
+bool ContinuesAfter(const Cursor& from, std::string_view passed) {
+  return !passed.empty() && (from.end.empty() || from.order.Precedes(passed, from.end));
+}
+
 // Adds a record or its group, unless the page is full. Returns whether the next record may follow.
 bool AddToPage(const Cursor& from, std::string_view key, const storage::RecordHead& head,
                std::string_view value, EncodedPage& page) {
@@ -50,7 +62,7 @@ bool AddToPage(const Cursor& from, std::string_view key, const storage::RecordHe
       page.count == 0 || page.items.bytes() + sent.size() <= wire::kMaxStoredValueBytes;
   if (page.count == from.max_items || page.items.bytes() >= page.max_bytes ||
       page.read_bytes >= kMaxReadBytes || !fits) {
-    page.next = group.empty() ? key : group;
+    page.next = StartOfItem(from.order, group.empty() ? key : group, !group.empty());
     return false;
   }
   page.read_bytes += key.size() + value.size();
@@ -65,59 +77,58 @@ bool AddToPage(const Cursor& from, std::string_view key, const storage::RecordHe
     group.empty() ? page.items.Add(key, head, sent) : page.items.AddPrefix(group);
   }
   if (++page.count >= from.remaining) return false;
-  if (!group.empty()) page.group_end = PrefixEnd(group);
+  if (!group.empty()) page.group_end = from.order.EndOf({group, PrefixEnd(group)});
   return group.empty();
 }
 
-// Calls `read` with `first`, and again with the end of each group at which it stops.
+// Calls `read` with `start`, and again with the end of each group at which it stops.
 template <typename ReadFrom>
-storage::Status ReadAcrossGroups(const Cursor& from, std::string first, EncodedPage& page,
+storage::Status ReadAcrossGroups(const Cursor& from, std::string start, EncodedPage& page,
                                  ReadWork& work, const ReadFrom& read) {
   const storage::SkipLimit deleted(storage::SkipLimit::kOnlyCount);
   for (std::size_t n = 0; n < kMaxGroupsPerJob && deleted.skipped() < kMaxDeletedPerJob; ++n) {
-    QUORATE_RETURN_IF_ERROR(read(first));
-    first = std::exchange(page.group_end, std::nullopt).value_or("");
-    if (first.empty() || (!from.last.empty() && first >= from.last)) return {};
+    QUORATE_RETURN_IF_ERROR(read(from.order.Between(start, from.end)));
+    start = std::exchange(page.group_end, std::nullopt).value_or("");
+    if (!ContinuesAfter(from, start)) return {};
     ++work.lookups;
   }
-  page.paused_at = std::move(first);
+  page.paused_at = std::move(start);
   return {};
 }
 
 storage::Status ReadCurrentPage(const storage::ReadableState& view,
                                 const storage::HistoryStatus& history, const Cursor& from,
-                                std::string_view first, EncodedPage& page, storage::Work& work) {
-  const storage::SkipLimit limit(kMaxDeletedPerJob);
+                                storage::KeyOrder::Range range, EncodedPage& page,
+                                storage::Work& work) {
+  const storage::SkipLimit limit(kMaxDeletedPerJob, from.order);
   const std::optional<std::string>& stop = limit.stop(storage::Family::kRecords);
   bool open = true;
   const auto visit = [&](std::string_view key, const storage::RecordHead& head,
                          std::string_view value) {
-    if (stop && key >= *stop) return false;
+    if (stop && !from.order.Precedes(key, *stop)) return false;
     work.Read(1, key.size() + value.size());
     open = AddToPage(from, key, ReportedHead(head, history.Covers(key)), value, page);
     return open;
   };
-  constexpr auto kCached = storage::ReadableState::Caching::kFill;
-  QUORATE_RETURN_IF_ERROR(from.content == Cursor::Content::kRecords
-                              ? view.ForEach(first, from.last, visit)
-                              : view.ForEachHead(first, from.last, kCached, visit));
-  if (open) page.paused_at = stop;
+  const bool with_values = from.content == Cursor::Content::kRecords;
+  QUORATE_RETURN_IF_ERROR(view.Visit(range.first, range.last, {from.order, with_values}, visit));
+  if (open && stop) page.paused_at = from.order.Before(*stop);
   return {};
 }
 
 // Returns the first key whose record or past rows may be incomplete.
-std::optional<std::string> PastStopOf(const storage::SkipLimit& limit) {
+std::optional<std::string> PastStopOf(const storage::SkipLimit& limit, storage::KeyOrder order) {
   const std::optional<std::string>& record = limit.stop(storage::Family::kRecords);
   const std::optional<std::string>& row = limit.stop(storage::Family::kRows);
   if (!row) return record;
   std::string key;
   storage::ParsePastRow(*row, key);
-  return record ? std::min(*record, key) : key;
+  return record && order.Precedes(*record, key) ? *record : key;
 }
 
 bool AddPastKey(const Cursor& from, const storage::PastKey& past, EncodedPage& page) {
   if (page.absent == kMaxAbsentPerPage || page.skipped_bytes >= kMaxSkippedBytes) {
-    page.next = past.key;
+    page.next = StartOfItem(from.order, past.key, /*is_group=*/false);
     return false;
   }
   page.skipped_bytes += past.skipped_bytes;
@@ -127,22 +138,36 @@ bool AddPastKey(const Cursor& from, const storage::PastKey& past, EncodedPage& p
 }
 
 storage::Status ReadPastPage(const storage::ReadableState& view, const Cursor& from,
-                             std::string_view first, const storage::NextDeletedKey& next_deleted,
-                             EncodedPage& page) {
-  const storage::SkipLimit limit(kMaxDeletedPerJob);
-  std::string unvisited(first);  // a cursor may stop among the later rows of a visited key
+                             storage::KeyOrder::Range range,
+                             const storage::NextDeletedKey& next_deleted, EncodedPage& page) {
+  const storage::KeyOrder order = from.order;
+  const bool with_values = from.content == Cursor::Content::kRecords;
+  const storage::SkipLimit limit(kMaxDeletedPerJob, order);
+  std::optional<std::string> visited;
   bool open = true;
-  const auto visit = [&](const storage::PastKey& past) {
-    if (const auto stop = PastStopOf(limit); stop && past.key >= *stop) return false;
-    unvisited.assign(past.key).push_back('\0');
+  const auto add = [&](const storage::PastKey& past) {
+    visited = past.key;
     open = AddPastKey(from, past, page);
     return open;
   };
-  QUORATE_RETURN_IF_ERROR(storage::ForEachAsOf(view, first, from.last, from.as_of, visit,
-                                               from.content == Cursor::Content::kRecords,
-                                               next_deleted));
-  if (const auto stop = PastStopOf(limit); stop && open)
-    page.paused_at = std::max(*stop, unvisited);
+  const auto add_if_complete = [&](const storage::PastKey& past) {
+    const std::optional<std::string> stop = PastStopOf(limit, order);
+    return (!stop || order.Precedes(past.key, *stop)) && add(past);
+  };
+  QUORATE_RETURN_IF_ERROR(storage::ForEachAsOf(view, range.first, range.last, from.as_of,
+                                               add_if_complete, with_values, next_deleted, order));
+  const std::optional<std::string> stop = PastStopOf(limit, order);
+  if (!stop || !open) return {};
+  // One key may have more removed rows than the limit, and would then stop every job. An ascending
+  // read of that key alone starts above them.
+  if (!visited || order.Precedes(*visited, *stop)) {
+    const storage::SkipLimit unlimited(storage::SkipLimit::kOnlyCount);
+    QUORATE_RETURN_IF_ERROR(
+        storage::ForEachAsOf(view, *stop, *stop + '\0', from.as_of, add, with_values));
+    visited = stop;
+  }
+  std::string rest = order.After(*visited);
+  if (open && ContinuesAfter(from, rest)) page.paused_at = std::move(rest);
   return {};
 }
 
@@ -150,20 +175,22 @@ storage::Status ReadPastPage(const storage::ReadableState& view, const Cursor& f
 
 storage::Status ReadCurrentItems(const storage::ReadableState& view,
                                  const storage::HistoryStatus& history, const Cursor& from,
-                                 std::string_view first, EncodedPage& page, ReadWork& work) {
-  return ReadAcrossGroups(from, std::string(first), page, work, [&](std::string_view start) {
-    return ReadCurrentPage(view, history, from, start, page, work);
-  });
+                                 std::string_view start, EncodedPage& page, ReadWork& work) {
+  return ReadAcrossGroups(from, std::string(start), page, work,
+                          [&](storage::KeyOrder::Range range) {
+                            return ReadCurrentPage(view, history, from, range, page, work);
+                          });
 }
 
 storage::Status ReadPastItems(const storage::ReadableState& view, const Cursor& from,
-                              std::string_view first, EncodedPage& page, ReadWork& work,
+                              std::string_view start, EncodedPage& page, ReadWork& work,
                               storage::DeletedKeys* deleted) {
   storage::NextDeletedKey next_deleted;
   if (deleted != nullptr) next_deleted = std::bind_front(&storage::DeletedKeys::FirstFrom, deleted);
-  return ReadAcrossGroups(from, std::string(first), page, work, [&](std::string_view start) {
-    return ReadPastPage(storage::CountingState(view, work), from, start, next_deleted, page);
-  });
+  return ReadAcrossGroups(
+      from, std::string(start), page, work, [&](storage::KeyOrder::Range range) {
+        return ReadPastPage(storage::CountingState(view, work), from, range, next_deleted, page);
+      });
 }
 
 }  // namespace quorate::server

@@ -23,7 +23,7 @@ struct EncodedPage {
   ScanPageWriter items;
   std::uint64_t count = 0;
   std::size_t read_bytes = 0;       // of keys and values, sent or not
-  std::optional<std::string> next;  // the first key of the next page
+  std::optional<std::string> next;  // the bound at which the next page starts
   std::size_t absent = 0;           // these two are for a past state
   std::size_t skipped_bytes = 0;
   std::optional<std::string> paused_at;  // where the next job continues this page
@@ -31,14 +31,14 @@ struct EncodedPage {
   std::optional<std::string> group_end;  // of the last item, until its keys are skipped
 };
 
-// These add the items from `first` on. If they set `paused_at`, the page continues there.
+// These add the items after the bound `start`. If they set `paused_at`, the page continues there.
 storage::Status ReadCurrentItems(const storage::ReadableState& view,
                                  const storage::HistoryStatus& history, const Cursor& from,
-                                 std::string_view first, EncodedPage& page, ReadWork& work);
+                                 std::string_view start, EncodedPage& page, ReadWork& work);
 // The view must have the history of the range at Cursor::as_of. Without the keys that have been
 // deleted since then, the work grows with all keys that the range has had within the retention.
 storage::Status ReadPastItems(const storage::ReadableState& view, const Cursor& from,
-                              std::string_view first, EncodedPage& page, ReadWork& work,
+                              std::string_view start, EncodedPage& page, ReadWork& work,
                               storage::DeletedKeys* deleted = nullptr);
 
 }  // namespace quorate::server

@@ -48,32 +48,19 @@ DatabaseView::DatabaseView(std::shared_ptr<const Engine> engine,
   read_options_.fill_cache = lifetime != MemtableLayers::Lifetime::kBulk;
 }
 
-Status DatabaseView::ForEach(std::string_view first, std::string_view last,
-                             const Visitor& visit) const {
-  return Visit(first, last, Caching::kFill, /*with_values=*/true, visit);
-}
-
-Status DatabaseView::ForEachUncached(std::string_view first, std::string_view last,
-                                     const Visitor& visit) const {
-  return Visit(first, last, Caching::kBypass, /*with_values=*/true, visit);
-}
-
-Status DatabaseView::ForEachHead(std::string_view first, std::string_view last, Caching caching,
-                                 const Visitor& visit) const {
-  return Visit(first, last, caching, /*with_values=*/false, visit);
-}
-
-Status DatabaseView::Visit(std::string_view first, std::string_view last, Caching caching,
-                           bool with_values, const Visitor& visit) const {
+Status DatabaseView::Visit(std::string_view first, std::string_view last, VisitOptions options,
+                           const Visitor& visit) const {
+  const auto [order, with_values, caching] = options;
   std::optional<MemtableLayers::Stack> stack = view_.stack();
   if (!stack) return FailExpired();
   rocksdb::ReadOptions read = read_options_;
   if (caching == Caching::kBypass) read.fill_cache = false;
   if (visited_bytes_ >= kMaxCachedScanBytes) {
     read.fill_cache = false;
-    read.readahead_size = kScanReadaheadBytes;
+    // RocksDB reads ahead only towards the end of a file.
+    if (!order.descending) read.readahead_size = kScanReadaheadBytes;
   }
-  MergedCursor cursor(std::move(*stack), *engine_, Family::kRecords, read, first, last);
+  MergedCursor cursor(std::move(*stack), *engine_, Family::kRecords, read, first, last, order);
   if (caching == Caching::kFill) cursor.UseCache(cache_.get());
   std::size_t bytes = 0;
   for (; cursor.Valid(); cursor.Next()) {
@@ -87,12 +74,13 @@ Status DatabaseView::Visit(std::string_view first, std::string_view last, Cachin
   return cursor.status();
 }
 
-Result<std::unique_ptr<Cursor>> DatabaseView::NewCursor(Family family, std::string_view first,
-                                                        std::string_view last) const {
+Result<std::unique_ptr<Cursor>> DatabaseView::NewOrderedCursor(KeyOrder order, Family family,
+                                                               std::string_view first,
+                                                               std::string_view last) const {
   std::optional<MemtableLayers::Stack> stack = view_.stack();
   if (!stack) return FailExpired();
   auto cursor = std::make_unique<MergedCursor>(std::move(*stack), *engine_, family, read_options_,
-                                               first, last);
+                                               first, last, order);
   if (family == Family::kRecords) cursor->UseCache(cache_.get());
   return cursor;
 }

@@ -33,13 +33,19 @@ class DatabaseView final : public StateView {
                                                 bool with_value) const override;
   Result<std::optional<std::string>> GetRow(std::string_view name) const override;
   Result<std::unique_ptr<Cursor>> NewCursor(Family family, std::string_view first,
-                                            std::string_view last) const override;
-  Status ForEach(std::string_view first, std::string_view last,
-                 const Visitor& visit) const override;
-  Status ForEachHead(std::string_view first, std::string_view last, Caching caching,
-                     const Visitor& visit) const override;
+                                            std::string_view last) const override {
+    return NewOrderedCursor(kAscending, family, first, last);
+  }
+  Result<std::unique_ptr<Cursor>> NewOrderedCursor(KeyOrder order, Family family,
+                                                   std::string_view first,
+                                                   std::string_view last) const override;
+  Status Visit(std::string_view first, std::string_view last, VisitOptions options,
+               const Visitor& visit) const override;
   // Like ForEach(), but it bypasses the record cache and does not fill the block cache.
-  Status ForEachUncached(std::string_view first, std::string_view last, const Visitor& visit) const;
+  Status ForEachUncached(std::string_view first, std::string_view last,
+                         const Visitor& visit) const {
+    return Visit(first, last, {.caching = Caching::kBypass}, visit);
+  }
   // Returns nullopt if the read needs the disk and this thread must not wait (env/page_cache.h).
   Result<std::optional<ReadOutcome>> TryGet(std::string_view key) const;
   // A cursor for reading much data once: it bypasses the caches. It must not outlive the view.
@@ -52,9 +58,6 @@ class DatabaseView final : public StateView {
   CorruptionRecord& corruption() const { return engine_->corruption(); }
 
  private:
-  Status Visit(std::string_view first, std::string_view last, Caching caching, bool with_values,
-               const Visitor& visit) const;
-
   const std::shared_ptr<const Engine> engine_;
   const std::shared_ptr<const RecordCache> cache_;
   SharedSnapshot snapshot_;

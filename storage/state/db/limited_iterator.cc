@@ -12,12 +12,19 @@ constexpr std::uint64_t kSkipsPerPause = 64;
 // Commands mostly pass more rows than this to delete them, so their blocks are not needed again.
 constexpr std::uint64_t kMaxCachedRows = 1024;
 
+void SeekBelow(rocksdb::Iterator& rows, std::string_view bound) {
+  if (bound.empty()) return rows.SeekToLast();
+  rows.SeekForPrev(rocksdb::Slice(bound));
+  if (rows.Valid() && rows.key().ToStringView() == bound) rows.Prev();
+}
+
 }  // namespace
 
 LimitedIterator::LimitedIterator(const Engine& engine, Family family, rocksdb::ReadOptions read,
-                                 std::string_view last, bool pauses,
+                                 std::string_view end, bool pauses, KeyOrder order,
                                  std::unique_ptr<TableIterator> spare)
     : family_(family),
+      order_(order),
       pauses_(pauses),
       max_skips_(pauses || limit_ == nullptr ? SkipLimit::kOnlyCount : limit_->max_per_cursor()),
       skipped_by_thread_(rocksdb::get_perf_context()->internal_delete_skipped_count) {
@@ -25,16 +32,24 @@ LimitedIterator::LimitedIterator(const Engine& engine, Family family, rocksdb::R
   read.max_skippable_internal_keys = pauses ? kSkipsPerPause : max_skips_;
   // The last user of a compacted table would otherwise delete its file.
   read.background_purge_on_iterator_cleanup = pauses;
-  const bool reused = spare != nullptr && spare->TrySetBound(last);
-  base_ = reused ? std::move(spare) : std::make_unique<TableIterator>(engine, family, read, last);
+  const bool reused = spare != nullptr && spare->TrySetBound(end);
+  base_ =
+      reused ? std::move(spare) : std::make_unique<TableIterator>(engine, family, read, end, order);
+}
+
+void LimitedIterator::Seek(std::string_view start) {
+  if (!order_.descending) return SeekLowest(start);
+  const std::uint64_t before = skipped_by_thread_;
+  SeekBelow(base_->rows(), start);
+  FinishMove(skipped_by_thread_ - before);
 }
 
 // Each seek may load the same large block next to the range, so seeks always use the cache.
-void LimitedIterator::Seek(std::string_view target) {
+void LimitedIterator::SeekLowest(std::string_view first) {
   steps_ = 0;
   if (pauses_) base_->SetFillsCache(true);
   const std::uint64_t before = skipped_by_thread_;
-  base_->rows().Seek(rocksdb::Slice(target));
+  base_->rows().Seek(rocksdb::Slice(first));
   FinishMove(skipped_by_thread_ - before);
 }
 
@@ -45,7 +60,7 @@ void LimitedIterator::Next() {
     base_->SetFillsCache(false);
     base_->rows().Seek(successor);
   } else {
-    base_->rows().Next();
+    order_.descending ? base_->rows().Prev() : base_->rows().Next();
   }
   FinishMove(skipped_by_thread_ - before);
 }

@@ -21,10 +21,10 @@ namespace quorate::storage {
 class LimitedIterator {
  public:
   // Commands set `pauses`. The SkipLimit then only counts, each move pauses after a few dozen
-  // deleted rows, and a long range bypasses the block cache. A `spare` must have had the same
-  // options.
+  // deleted rows, and a long range bypasses the block cache. They only ascend. A `spare` must have
+  // had the same options.
   LimitedIterator(const Engine& engine, Family family, rocksdb::ReadOptions read,
-                  std::string_view last, bool pauses,
+                  std::string_view end, bool pauses, KeyOrder order = kAscending,
                   std::unique_ptr<TableIterator> spare = nullptr);
   // Returns null after an error.
   std::unique_ptr<TableIterator> Release() && { return failed() ? nullptr : std::move(base_); }
@@ -40,7 +40,10 @@ class LimitedIterator {
   rocksdb::Status status() const {
     return failed() ? base_->rows().status() : rocksdb::Status::OK();
   }
-  void Seek(std::string_view target);
+  // Moves to the first row after a bound (key_order.h).
+  void Seek(std::string_view start);
+  // Moves to the lowest row from `first` on, whatever the order.
+  void SeekLowest(std::string_view first);
   void Next();
 
   // Counts a memtable's tombstone. Returns false if the cursor must end there.
@@ -57,6 +60,7 @@ class LimitedIterator {
   void FinishMove(std::uint64_t skipped);
 
   const Family family_;
+  const KeyOrder order_;
   SkipLimit* const limit_ = SkipLimit::Current();  // may be null
   const bool pauses_;
   const std::uint64_t max_skips_;

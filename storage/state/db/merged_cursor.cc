@@ -30,46 +30,60 @@ std::unique_ptr<TableIterator> TakeSpare(SpareIterator* spare,
   return std::move(spare->iterator);
 }
 
+std::size_t CountKeysBelow(std::span<const Memtable::SortKey> keys, std::string_view bound) {
+  const auto is_below = [bound](const Memtable::SortKey& one) { return one.key->text() < bound; };
+  return static_cast<std::size_t>(std::ranges::partition_point(keys, is_below) - keys.begin());
+}
+
 }  // namespace
 
 MemtableCursor::MemtableCursor(const Memtable& table, Mutex& mutex, raft::Index at,
-                               std::string_view first)
-    : mutex_(mutex), at_(at), batch_keys_(kFirstBatchKeys) {
+                               std::string_view start, KeyOrder order)
+    : mutex_(mutex), at_(at), order_(order), batch_keys_(kFirstBatchKeys) {
   for (std::shared_ptr<const Memtable::Run>& run : table.SortedRuns(mutex)) {
-    runs_.push_back({std::move(run), 0});
+    const std::span<const Memtable::SortKey> keys(*run);
+    runs_.push_back({std::move(run), keys});
   }
-  SeekRuns(first);
+  SeekRuns(start);
 }
 
-void MemtableCursor::Seek(std::string_view target) {
+void MemtableCursor::Seek(std::string_view start) {
   if (!Valid()) return;
-  if (batch_.back().text < target) return SeekRuns(target);
-  while (key() < target) ++next_;
+  if (!order_.IsAfterStart(batch_.back().text, start)) return SeekRuns(start);
+  while (!order_.IsAfterStart(key(), start)) ++next_;
 }
 
-void MemtableCursor::SeekRuns(std::string_view target) {
-  const auto before = [target](const Memtable::SortKey& one) { return one.key->text() < target; };
-  for (RunPosition& position : runs_) {
-    const Memtable::Run& run = *position.run;
-    const auto rest = run.begin() + static_cast<std::ptrdiff_t>(position.next);
-    position.next =
-        static_cast<std::size_t>(std::partition_point(rest, run.end(), before) - run.begin());
+void MemtableCursor::Approach(std::string_view target) {
+  while (next_ + 1 < batch_.size() && batch_[next_ + 1].text >= target) ++next_;
+  if (!Valid() || batch_.back().text < target) return;
+  for (auto& [run, rest] : runs_) {
+    rest = rest.first(std::min(CountKeysBelow(rest, target) + 1, rest.size()));
   }
-  std::erase_if(runs_, [](const RunPosition& one) { return one.next == one.run->size(); });
+  batch_keys_ = kFirstBatchKeys;
+}
+
+void MemtableCursor::SeekRuns(std::string_view start) {
+  for (auto& [run, rest] : runs_) {
+    const std::size_t below = CountKeysBelow(rest, start);
+    rest = order_.descending && !start.empty() ? rest.first(below) : rest.subspan(below);
+  }
+  std::erase_if(runs_, [](const RunPosition& one) { return one.rest.empty(); });
   batch_keys_ = kFirstBatchKeys;
   Fill();
 }
 
 const Memtable::Key* MemtableCursor::NextKey() {
-  RunPosition* smallest = nullptr;
-  for (RunPosition& position : runs_) {
-    if (position.next == position.run->size()) continue;
-    if (smallest == nullptr ||
-        Memtable::Less((*position.run)[position.next], (*smallest->run)[smallest->next])) {
-      smallest = &position;
-    }
+  const auto precedes = [this](const auto& a, const auto& b) {
+    return order_.descending ? Memtable::Less(b.back(), a.back())
+                             : Memtable::Less(a.front(), b.front());
+  };
+  std::span<const Memtable::SortKey>* next = nullptr;
+  for (auto& [run, rest] : runs_) {
+    if (!rest.empty() && (next == nullptr || precedes(rest, *next))) next = &rest;
   }
-  return smallest == nullptr ? nullptr : (*smallest->run)[smallest->next++].key;
+  if (next == nullptr) return nullptr;
+  return order_.descending ? std::exchange(*next, next->first(next->size() - 1)).back().key
+                           : std::exchange(*next, next->subspan(1)).front().key;
 }
 
 void MemtableCursor::Fill() {
@@ -103,25 +117,28 @@ void MemtableCursor::ResolveVersions() {
 
 MergedCursor::MergedCursor(MemtableLayers::Stack stack, const Engine& engine, Family family,
                            const rocksdb::ReadOptions& read, std::string_view first,
-                           std::string_view last, EmptySpans* empty_spans, SpareIterator* spare)
+                           std::string_view last, KeyOrder order, EmptySpans* empty_spans,
+                           SpareIterator* spare)
     : engine_(engine),
       snapshot_(read.snapshot),
       family_(family),
       caches_values_(read.fill_cache && empty_spans == nullptr),
       stack_(std::move(stack)),
-      last_(last),
+      order_(order),
+      end_(order.EndOf({first, last})),
       spare_(spare),
-      rocksdb_(engine, family, read, last,
-               /*pauses=*/empty_spans != nullptr, TakeSpare(spare, stack_.layers)),
+      rocksdb_(engine, family, read, end_,
+               /*pauses=*/empty_spans != nullptr, order, TakeSpare(spare, stack_.layers)),
       slow_ranges_(engine.SlowRangesOf(family)),
       empty_spans_(empty_spans),
       puts_at_start_(empty_spans != nullptr ? empty_spans->puts() : 0),
-      stretch_{std::string(first)} {
+      stretch_{std::string(order.StartOf({first, last}))} {
   QUORATE_ASSERT(!stack_.layers.empty(), "without its layers a cursor would miss recent writes");
   for (const auto& layer : stack_.layers) {
-    memtables_.emplace_back((*layer)[family], *stack_.mutex, stack_.at.index, first);
+    memtables_.emplace_back((*layer)[family], *stack_.mutex, stack_.at.index, stretch_.start,
+                            order);
   }
-  rocksdb_.Seek(first);
+  rocksdb_.Seek(stretch_.start);
   LoadRocksDbRecord();
   FindNextLive();
 }
@@ -151,15 +168,27 @@ void MergedCursor::Seek(std::string_view target) {
   FindNextLive();
 }
 
+// Each source moves to its own lowest row from `target` on.
+void MergedCursor::Approach(std::string_view target) {
+  if (!order_.descending) return;
+  for (MemtableCursor& table : memtables_) table.Approach(target);
+  if (rocksdb_key_ && *rocksdb_key_ > target) {
+    rocksdb_.SeekLowest(target);
+    LoadRocksDbRecord();
+  }
+  FindNextLive();
+}
+
 void MergedCursor::SeekSources(std::string_view target) {
   for (MemtableCursor& table : memtables_) table.Seek(target);
-  if (rocksdb_.paused() ? rocksdb_.key() <= target : rocksdb_key_ && *rocksdb_key_ < target) {
+  if (rocksdb_.paused() ? rocksdb_.key() <= target
+                        : rocksdb_key_ && !order_.IsAfterStart(*rocksdb_key_, target)) {
     rocksdb_.Seek(target);
     LoadRocksDbRecord();
   }
 }
 
-// Moves to the smallest key that is not deleted. If several sources have a key, the newest one
+// Moves to the next key that is not deleted. If several sources have a key, the newest one
 // wins. A paused RocksDB continues only when the memtables have caught up with it.
 void MergedCursor::FindNextLive() {
   Crossing crossing{rocksdb_.skipped()};
@@ -167,17 +196,19 @@ void MergedCursor::FindNextLive() {
   while (value_status_.ok() && !rocksdb_.failed()) {
     source_ = nullptr;
     for (MemtableCursor& table : memtables_) {
-      if (table.Valid() && (source_ == nullptr || table.key() < source_->key())) source_ = &table;
+      if (table.Valid() && (source_ == nullptr || order_.Precedes(table.key(), source_->key()))) {
+        source_ = &table;
+      }
     }
     if (rocksdb_.paused() && (source_ == nullptr || rocksdb_.key() <= source_->key())) {
       valid_ = Leap(rocksdb_.key(), crossing);
       if (!valid_) return;
       continue;
     }
-    if (rocksdb_key_ && (source_ == nullptr || *rocksdb_key_ < source_->key())) {
+    if (rocksdb_key_ && (source_ == nullptr || order_.Precedes(*rocksdb_key_, source_->key()))) {
       return StopAtRocksDbRecord(*rocksdb_key_);
     }
-    valid_ = source_ != nullptr && (last_.empty() || source_->key() < last_);
+    valid_ = source_ != nullptr && order_.IsBeforeEnd(source_->key(), end_);
     if (!valid_) return;
     key_ = source_->key();
     if (const auto& stored = source_->stored()) return SetStored(*stored);
@@ -198,10 +229,10 @@ bool MergedCursor::Leap(std::string_view name, Crossing& crossing) {
   if (crossing.from && empty_spans_->puts() == puts_at_start_) {
     empty_spans_->Add(*crossing.from, name, rocksdb_.skipped() - crossing.skipped);
   }
-  EmptySpans::Chain chain = empty_spans_->Follow(name, last_);
+  EmptySpans::Chain chain = empty_spans_->Follow(name, end_);
   stretch_.leapt_rows += chain.rows;
   crossing.skipped = rocksdb_.skipped();
-  if (!last_.empty() && chain.end >= last_) return false;
+  if (!end_.empty() && chain.end >= end_) return false;
   SeekSources(crossing.from.emplace(std::move(chain.end)));
   return true;
 }
@@ -212,7 +243,8 @@ void MergedCursor::ReportStretch() {
   const std::uint64_t rows = rocksdb_.skipped() - stretch_.skipped_before + stretch_.leapt_rows;
   if (rows < std::max(SlowRange::kMinRows, stretch_.live_rows)) return;
   const bool at_end = rocksdb_.exhausted() || (!valid_ && empty_spans_ != nullptr);
-  slow_ranges_.Add({.span = {stretch_.first, at_end ? last_ : std::string(rocksdb_.key())},
+  const auto [first, last] = order_.Between(stretch_.start, at_end ? end_ : rocksdb_.key());
+  slow_ranges_.Add({.span = {std::string(first), std::string(last)},
                     .rows = rows,
                     .skipped = rows,
                     .in_memtables = rocksdb_.skipped_in_memtables() > 0});
@@ -238,6 +270,7 @@ void MergedCursor::LoadRocksDbRecord() {
   rocksdb_value_ = rocksdb_.value();
   // The following records are adjacent in the block, but RocksDB finds each only through its
   // predecessor, which costs one cache miss after another.
+  if (order_.descending) return;  // RocksDB has decoded the preceding ones to find this one
   Prefetch(rocksdb_value_.data() + kBlockPrefetchBytes,
            rocksdb_value_.size() + rocksdb_key_->size());
 }
@@ -282,7 +315,9 @@ std::size_t MergedCursor::LoadNextValues(std::size_t count) const {
   read.snapshot = snapshot_;
   read.fill_cache = false;
   ValueBatch batch(family_, count);
-  for (MergedCursor ahead(stack_, engine_, family_, read, key_, last_);
+  const std::string start = order_.Before(key_);
+  const auto [first, last] = order_.Between(start, end_);
+  for (MergedCursor ahead(stack_, engine_, family_, read, first, last, order_);
        ahead.Valid() && !batch.full(); ahead.Next()) {
     batch.Add(ahead.key_, ahead.stored_.size(), ahead.reference_);
   }

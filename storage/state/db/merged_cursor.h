@@ -7,6 +7,7 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -27,7 +28,8 @@ namespace quorate::storage {
 class MemtableCursor {
  public:
   // `mutex` is the lock that the table's writer holds. The caller must not hold it.
-  MemtableCursor(const Memtable& table, Mutex& mutex, raft::Index at, std::string_view first);
+  MemtableCursor(const Memtable& table, Mutex& mutex, raft::Index at, std::string_view start,
+                 KeyOrder order = kAscending);
 
   bool Valid() const { return next_ < batch_.size(); }
   std::string_view key() const { return batch_[next_].text; }
@@ -36,8 +38,10 @@ class MemtableCursor {
   void Next() {
     if (++next_ == batch_.size()) Fill();
   }
-  // Moves forward to the first key at or after `target`.
-  void Seek(std::string_view target);
+  // Skips the keys before a bound (key_order.h).
+  void Seek(std::string_view start);
+  // As in Cursor.
+  void Approach(std::string_view target);
 
  private:
   struct Item {
@@ -47,16 +51,17 @@ class MemtableCursor {
   };
   struct RunPosition {
     std::shared_ptr<const Memtable::Run> run;
-    std::size_t next;
+    std::span<const Memtable::SortKey> rest;
   };
 
-  void SeekRuns(std::string_view target);
+  void SeekRuns(std::string_view start);
   const Memtable::Key* NextKey();
   void Fill();
   void ResolveVersions();
 
   Mutex& mutex_;
   const raft::Index at_;
+  const KeyOrder order_;
   std::vector<RunPosition> runs_;
   std::vector<Item> batch_;  // resolved in one critical section
   std::size_t batch_keys_;   // the size of the next batch
@@ -69,12 +74,13 @@ class MemtableCursor {
 class MergedCursor final : public Cursor {
  public:
   // Covers [first, last), where an empty `last` means no upper bound. The snapshot in `read` must
-  // outlive the cursor. Only a cursor over the newest state may have `empty_spans`. It seeks over
-  // them, adds to them, and never stops at a SkipLimit. It may also have a `spare`, which must
-  // outlive it.
+  // outlive the cursor. Only an ascending cursor over the newest state may have `empty_spans`. It
+  // seeks over them, adds to them, and never stops at a SkipLimit. It may also have a `spare`,
+  // which must outlive it.
   MergedCursor(MemtableLayers::Stack stack, const Engine& engine, Family family,
                const rocksdb::ReadOptions& read, std::string_view first, std::string_view last,
-               EmptySpans* empty_spans = nullptr, SpareIterator* spare = nullptr);
+               KeyOrder order = kAscending, EmptySpans* empty_spans = nullptr,
+               SpareIterator* spare = nullptr);
   ~MergedCursor() override;
 
   bool Valid() const override { return valid_; }
@@ -86,6 +92,7 @@ class MergedCursor final : public Cursor {
   }
   void Next() override;
   void Seek(std::string_view target) override;
+  void Approach(std::string_view target) override;
   Status status() const override;
   // Set if stored() would read a separate value.
   const std::optional<ValueReference>& reference() const { return reference_; }
@@ -101,7 +108,7 @@ class MergedCursor final : public Cursor {
   };
   // What the cursor has passed since it was opened, or since the last Seek().
   struct Stretch {
-    std::string first;
+    std::string start;
     std::uint64_t skipped_before = 0;
     std::uint64_t live_rows = 0;
     std::uint64_t leapt_rows = 0;
@@ -124,7 +131,8 @@ class MergedCursor final : public Cursor {
   const Family family_;
   const bool caches_values_;
   const MemtableLayers::Stack stack_;
-  const std::string last_;
+  const KeyOrder order_;
+  const std::string end_;
   SpareIterator* const spare_;
   const RecordCache* cache_ = nullptr;
   std::vector<MemtableCursor> memtables_;  // newest first

@@ -153,7 +153,7 @@ Result<std::unique_ptr<Cursor>> StateReader::NewCursor(Family family, std::strin
                                           first, last);
   }
   return std::make_unique<MergedCursor>(std::move(stack), engine_, family, rocksdb::ReadOptions(),
-                                        first, last, &layers_->EmptySpansOf(family),
+                                        first, last, kAscending, &layers_->EmptySpansOf(family),
                                         SpareOf(family));
 }
 

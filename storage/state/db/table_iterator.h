@@ -1,4 +1,4 @@
-// A RocksDB iterator that owns its upper bound, so that it can serve one range after another.
+// A RocksDB iterator that owns the bound at which it ends, and can serve several ranges.
 #pragma once
 
 #include <rocksdb/db.h>
@@ -11,16 +11,18 @@
 
 #include "storage/state/db/engine.h"
 #include "storage/state/env/open_iterator.h"
+#include "storage/state/key_order.h"
 
 namespace quorate::storage {
 
 class TableIterator {
  public:
-  // An empty `last` means no upper bound.
+  // It stops at `end` when it moves in `order`, and has no bound in the other direction.
   TableIterator(const Engine& engine, Family family, const rocksdb::ReadOptions& read,
-                std::string_view last)
-      : engine_(engine), family_(family), last_(last), bound_(last_), read_(read) {
-    if (!last.empty()) read_.iterate_upper_bound = &bound_;
+                std::string_view end, KeyOrder order)
+      : engine_(engine), family_(family), end_(end), bound_(end_), read_(read) {
+    auto& bound = order.descending ? read_.iterate_lower_bound : read_.iterate_upper_bound;
+    if (!end.empty()) bound = &bound_;
     Open();
   }
   TableIterator(const TableIterator&) = delete;
@@ -29,9 +31,9 @@ class TableIterator {
   rocksdb::Iterator& rows() const { return *rows_; }
 
   // A seek must follow these two. RocksDB lets a bound change, but neither appear nor disappear.
-  bool TrySetBound(std::string_view last) {
-    if (last.empty() != last_.empty()) return false;
-    bound_ = last_.assign(last);
+  bool TrySetBound(std::string_view end) {
+    if (end.empty() != end_.empty()) return false;
+    bound_ = end_.assign(end);
     return true;
   }
   // Without a snapshot, the iterator may then also see newer flushes.
@@ -44,7 +46,7 @@ class TableIterator {
 
   const Engine& engine_;
   const Family family_;
-  std::string last_;
+  std::string end_;
   rocksdb::Slice bound_;
   rocksdb::ReadOptions read_;
   std::unique_ptr<rocksdb::Iterator> rows_;

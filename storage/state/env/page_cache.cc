@@ -130,7 +130,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
   void NoteWait(std::uint64_t offset) const {
     {
       const MutexLock lock(mutex_);
-      if (sequential_.HasPrefetched(offset)) return;
+      if (sequential_.HasPrefetched(offset) || backward_.HasPrefetched(offset)) return;
     }
     ++DiskWaitsOfThread();
     LargeReads* const large = LargeReads::Current();
@@ -141,11 +141,14 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
 
   void PrefetchIfSequential(Range read) const {
     Range next;
+    Range previous;
     {
       const MutexLock lock(mutex_);
       next = sequential_.OnRead(read);
+      previous = backward_.OnRead(read);
     }
     StartReading(next);
+    StartReading(previous);
   }
 
   void StartReading(Range range) const {
@@ -167,6 +170,7 @@ class TableFile final : public rocksdb::FSRandomAccessFile {
   mutable std::atomic<bool> reports_misses_{true};  // the file system supports RWF_NOWAIT
   mutable Mutex mutex_;
   mutable SequentialReads sequential_ QUORATE_GUARDED_BY(mutex_);
+  mutable BackwardReads backward_ QUORATE_GUARDED_BY(mutex_);
 };
 
 class PageCacheFileSystem final : public rocksdb::FileSystemWrapper {

@@ -18,6 +18,9 @@ class SequentialReads {
   static constexpr std::uint64_t kMinRunBytes = 256 << 10;
   static constexpr std::uint64_t kMaxAheadBytes = 2 << 20;
 
+  explicit SequentialReads(std::uint64_t min_run_bytes = kMinRunBytes)
+      : min_run_bytes_(min_run_bytes) {}
+
   // Returns the range to prefetch, which is usually empty. The prefetched data that is still unread
   // never exceeds what the run has read.
   Range OnRead(Range read) {
@@ -32,7 +35,7 @@ class SequentialReads {
     if (read.end <= run_.end) return {};
     run_.end = read.end;
     const std::uint64_t ahead = std::min(run_.end - run_.begin, kMaxAheadBytes);
-    if (ahead < kMinRunBytes || prefetched_ > run_.end + ahead / 2) return {};
+    if (ahead < min_run_bytes_ || prefetched_ > run_.end + ahead / 2) return {};
     const Range next{std::max(prefetched_, run_.end), run_.end + ahead};
     prefetched_ = next.end;
     return next;
@@ -43,8 +46,32 @@ class SequentialReads {
   }
 
  private:
+  std::uint64_t min_run_bytes_;
   Range run_;
   std::uint64_t prefetched_ = 0;
+};
+
+// The same for a descending scan, which reads a file from its end.
+class BackwardReads {
+ public:
+  using Range = SequentialReads::Range;
+
+  // RocksDB has no read-ahead in this direction, so this one also covers short scans.
+  static constexpr std::uint64_t kMinRunBytes = 8 << 10;
+
+  Range OnRead(Range read) { return Mirrored(mirrored_.OnRead(Mirrored(read))); }
+  bool HasPrefetched(std::uint64_t offset) const {
+    return mirrored_.HasPrefetched(Mirrored({offset, offset + 1}).begin);
+  }
+
+ private:
+  // Offsets that would precede the file become 0.
+  static Range Mirrored(Range range) {
+    constexpr std::uint64_t kAxis = std::uint64_t{1} << 62;
+    return {kAxis - std::min(range.end, kAxis), kAxis - std::min(range.begin, kAxis)};
+  }
+
+  SequentialReads mirrored_{kMinRunBytes};
 };
 
 }  // namespace quorate::storage

@@ -43,10 +43,11 @@ struct PastKey {
 // Visits `key` as of `index`, if its current record is absent or newer than that.
 Status VisitReplaced(const ReadableState& state, std::string_view key, raft::Index index,
                      bool with_value, const std::function<void(const PastKey&)>& visit);
-// Returns the lowest key from `first` on that existed at the index of a scan, and has no record
-// now. It may also return other keys of the range. The result stays valid until the next call.
-using NextDeletedKey = std::function<std::optional<std::string_view>(std::string_view first)>;
-// Visits the keys of [first, last) in byte order, until `visit` returns false. An empty `last`
+// Returns the first key after a bound (key_order.h) that existed at the index of a scan, and has no
+// record now. It may also return other keys of the range. The result stays valid until the next
+// call.
+using NextDeletedKey = std::function<std::optional<std::string_view>(std::string_view start)>;
+// Visits the keys of [first, last) in `order`, until `visit` returns false. An empty `last`
 // means no upper bound. Keys that were absent at `index` are visited too if they exist now or have
 // stored changes, so that the caller can bound its work by counting calls. Without `with_values`,
 // values may be passed as empty, as in ReadableState::ForEachHead().
@@ -55,7 +56,8 @@ using NextDeletedKey = std::function<std::optional<std::string_view>(std::string
 // that they need. Commands must not pass it, because their visits and reads decide what they do.
 Status ForEachAsOf(const ReadableState& state, std::string_view first, std::string_view last,
                    raft::Index index, const std::function<bool(const PastKey&)>& visit,
-                   bool with_values = true, const NextDeletedKey& next_deleted = nullptr);
+                   bool with_values = true, const NextDeletedKey& next_deleted = nullptr,
+                   KeyOrder order = kAscending);
 
 // Valid only during the visitor's call.
 struct KeyVersion {

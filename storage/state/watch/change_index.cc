@@ -163,6 +163,16 @@ ChangeIndex::Slice::Slice(std::vector<BlockPtr> blocks, Places by_key, const Cha
   SkipTo(range.first);
 }
 
+void ChangeIndex::Slice::SkipTo(std::string_view start) {
+  const std::size_t below = CountBelow(start);
+  Drop(order_.descending && !start.empty() ? size() - below : below);
+}
+
+void ChangeIndex::Slice::SetOrder(KeyOrder order) {
+  order_ = order;
+  Drop(0);
+}
+
 std::optional<std::int32_t> ChangeIndex::Slice::WeightBelow(std::string_view last) const {
   const std::vector<std::int32_t>& sums = by_key_->sums;
   if (!exact_ || sums.empty()) return std::nullopt;
@@ -176,8 +186,8 @@ std::size_t ChangeIndex::Slice::CountBelow(std::string_view key) const {
 }
 
 void ChangeIndex::Slice::Drop(std::size_t count) {
-  rest_ = rest_.subspan(count);
-  if (!rest_.empty()) front_ = ReadAt(blocks_, rest_.front());
+  rest_ = order_.descending ? rest_.first(size() - count) : rest_.subspan(count);
+  if (!rest_.empty()) front_ = ReadAt(blocks_, order_.descending ? rest_.back() : rest_.front());
 }
 
 }  // namespace quorate::storage

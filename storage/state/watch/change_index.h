@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "raft/types.h"
+#include "storage/state/key_order.h"
 #include "storage/state/watch/change_log.h"
 
 namespace quorate::storage {
@@ -92,8 +93,10 @@ class ChangeIndex::Slice {
   // These two require a slice that is not empty.
   const KeyChange& front() const { return front_; }
   void PopFront() { Drop(1); }
-  // Drops the changes of lower keys.
-  void SkipTo(std::string_view key) { Drop(CountBelow(key)); }
+  // Drops the changes before a bound (key_order.h).
+  void SkipTo(std::string_view start);
+  // A new slice ascends.
+  void SetOrder(KeyOrder order);
   // The total weight of the changes below `last`, which may be empty for no bound. Returns nullopt
   // if the caller must visit them, because some lie outside the range or have no known weight.
   std::optional<std::int32_t> WeightBelow(std::string_view last) const;
@@ -105,6 +108,7 @@ class ChangeIndex::Slice {
   std::vector<BlockPtr> blocks_;
   Places by_key_;
   std::span<const Place> rest_;
+  KeyOrder order_;
   KeyChange front_;
   bool exact_;
 };

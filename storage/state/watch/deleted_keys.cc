@@ -13,19 +13,27 @@ constexpr std::size_t kMaxPassedDeletions = 128;
 
 }  // namespace
 
-DeletedKeys::DeletedKeys(std::vector<ChangeIndex::Slice> deletions, const ChangeRange& range)
-    : slices_(std::move(deletions)), after_(range.after), through_(range.through) {
-  for (std::size_t slice = 0; slice < slices_.size(); ++slice) Enqueue(slice);
+DeletedKeys::DeletedKeys(std::vector<ChangeIndex::Slice> deletions, const ChangeRange& range,
+                         KeyOrder order)
+    : slices_(std::move(deletions)),
+      heap_(Follows{order}),
+      order_(order),
+      after_(range.after),
+      through_(range.through) {
+  for (std::size_t slice = 0; slice < slices_.size(); ++slice) {
+    slices_[slice].SetOrder(order);
+    Enqueue(slice);
+  }
 }
 
-std::optional<std::string_view> DeletedKeys::FirstFrom(std::string_view first) {
+std::optional<std::string_view> DeletedKeys::FirstFrom(std::string_view start) {
   while (!heap_.empty()) {
     const auto [key, number] = heap_.top();
-    if (key >= first) return key;
+    if (order_.IsAfterStart(key, start)) return key;
     heap_.pop();
     ChangeIndex::Slice& slice = slices_[number];
     slice.PopFront();
-    if (!slice.empty() && slice.front().key < first) slice.SkipTo(first);
+    if (!slice.empty() && !order_.IsAfterStart(slice.front().key, start)) slice.SkipTo(start);
     Enqueue(number);
   }
   return std::nullopt;
@@ -51,10 +59,11 @@ void DeletedKeys::Enqueue(std::size_t slice) {
 DeletionIndex::DeletionIndex()
     : index_([](const KeyChange& change) { return std::optional(change.value ? 0 : 1); }) {}
 
-std::optional<DeletedKeys> DeletionIndex::Find(const ChangeLog& log, const ChangeRange& range) {
+std::optional<DeletedKeys> DeletionIndex::Find(const ChangeLog& log, const ChangeRange& range,
+                                               KeyOrder order) {
   auto deletions = index_.Find(log, range, kMaxExaminedPerFind);
   if (!deletions) return std::nullopt;
-  return DeletedKeys(*std::move(deletions), range);
+  return DeletedKeys(*std::move(deletions), range, order);
 }
 
 }  // namespace quorate::storage

@@ -4,7 +4,6 @@
 #pragma once
 
 #include <cstddef>
-#include <functional>
 #include <optional>
 #include <queue>
 #include <string_view>
@@ -21,22 +20,28 @@ namespace quorate::storage {
 // keys of the range may be among them. The log must outlive this object.
 class DeletedKeys {
  public:
-  DeletedKeys(std::vector<ChangeIndex::Slice> deletions, const ChangeRange& range);
+  DeletedKeys(std::vector<ChangeIndex::Slice> deletions, const ChangeRange& range, KeyOrder order);
 
-  // Returns the lowest one from `first` on, which must not decrease between calls.
-  std::optional<std::string_view> FirstFrom(std::string_view first);
+  // Returns the first one after a bound (key_order.h), which must not move back between calls.
+  std::optional<std::string_view> FirstFrom(std::string_view start);
   std::size_t examined() const { return examined_; }
 
  private:
   // The first key of a slice, and the number of that slice.
   using Head = std::pair<std::string_view, std::size_t>;
+  struct Follows {
+    KeyOrder order;
+
+    bool operator()(const Head& a, const Head& b) const { return order.Precedes(b.first, a.first); }
+  };
 
   bool EndsKeyOfThePast(const KeyChange& deletion) const;
   // Skips the deletions at the start of a slice that do not matter, and adds it to the heap.
   void Enqueue(std::size_t slice);
 
   std::vector<ChangeIndex::Slice> slices_;
-  std::priority_queue<Head, std::vector<Head>, std::greater<>> heap_;
+  std::priority_queue<Head, std::vector<Head>, Follows> heap_;
+  KeyOrder order_;
   raft::Index after_;
   raft::Index through_;
   std::size_t examined_ = 0;
@@ -48,7 +53,8 @@ class DeletionIndex {
   DeletionIndex();
 
   // Returns nullopt if the keys are unknown, or cannot be found cheaply yet.
-  std::optional<DeletedKeys> Find(const ChangeLog& log, const ChangeRange& range);
+  std::optional<DeletedKeys> Find(const ChangeLog& log, const ChangeRange& range,
+                                  KeyOrder order = kAscending);
   std::size_t TakeExamined() { return index_.TakeExamined(); }
 
  private:

@@ -71,10 +71,12 @@ class Hints(ClusterTest):
             self.load([b"k/%04d%s" % (number, key) for number in range(500)], b"v" * 4000)
             self.assert_scan_resumes(["k/"])
         self.assert_scan_resumes(["k/"], limit=["--limit", "450"])
+        self.assert_scan_resumes(["k/", "--descending"], limit=["--limit", "450"])
 
     def test_a_scan_prints_each_group_once(self):
         self.load([b"k/%04d%s/%d" % (number // 2, b"x" * 900, number) for number in range(4000)])
         self.assert_scan_resumes(["k/", "--separator", "/"])
+        self.assert_scan_resumes(["k/", "--separator", "/", "--descending"])
 
     def test_a_scan_suggests_no_inexact_start(self):
         for key in INEXPRESSIBLE:

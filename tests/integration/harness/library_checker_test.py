@@ -104,6 +104,7 @@ CORRECT = [
     KEPT,
     SCAN | {"max_age": 0, "guarantees": True},
     SCAN | LATER | {"max_age": 1000},
+    SCAN | {"descending": True, "limit": 2, "count": 2, "items": [AT_5[3], AT_5[2]]},
     PAGE,
     PAGE | {"reasons": ["stale", "unreachable", "", "stale"], "trouble": "stale"},
     PAGE | {"reasons": ["unreachable", ""]},
@@ -160,6 +161,8 @@ BROKEN = {
         ("instead of nothing", SCAN | {"limit": 3}),
         ("instead", LISTING | {"items": AT_5[:2]}),
         ("instead", MIXED),
+        ("instead", SCAN | {"descending": True}),
+        ("instead", SCAN | {"descending": True, "limit": 2, "count": 2, "items": [AT_5[1], AT_5[0]]}),
         ("counted", SCAN | {"count_only": True, "items": [], "count": 5}),
     ],
     "watches": [

@@ -60,6 +60,16 @@ class Scans(ClusterTest):
             self.assertIn("the rest of the range has changed", error)
             self.assertTrue(records("a/").startswith(out.removeprefix(b"# quorate export: begin\n")))
 
+    def test_a_descending_scan_continues_below_its_last_key(self):
+        self.fill("d/")
+        expected = b"".join(reversed(records("d/").splitlines(keepends=True)))
+        code, out, error = self.across_restarts(["scan", "d/", "--descending"], "put d/z passed")
+        self.assertEqual(code, OK, error)
+        self.assertTrue(out == expected)
+        code, _, error = self.across_restarts(["scan", "d/", "--descending"], "put d/00000 ahead")
+        self.assertNotEqual(code, OK)
+        self.assertIn("the rest of the range has changed", error)
+
     def test_history_preserves_the_state_of_an_export(self):
         self.cluster.enable_history("h/")
         self.fill("h/")

@@ -70,6 +70,15 @@ class Access(ClusterTest):
         for arguments in ((), ("shop",), ("--count",)):
             self.denied(SHOP, "scan", "--separator", "/", *arguments)
 
+    def test_a_descending_scan_needs_the_permission_for_its_whole_range(self):
+        for key in "shop/down/a", "shop/down/b":
+            self.done(SHOP, "put", key, "1")
+        scan = "scan", "--descending", "--keys-only", "--page", 1
+        self.assertEqual(self.done(SHOP, *scan, "shop/down/"), "shop/down/b\nshop/down/a\n")
+        self.denied(STRANGER, *scan, "shop/down/")
+        for bounds in ((), ("--from", "shop/"), ("--to", "shop/down0"), ("--from", "shop/", "--to", "t")):
+            self.denied(SHOP, *scan, "--limit", 1, *bounds)
+
     def test_each_kind_of_request(self):
         self.done(MANAGER, "put", "other", "1")
         self.done(SHOP, "put", "shop/a", "1")

@@ -3,7 +3,9 @@
 
 #include <gtest/gtest.h>
 
+#include <algorithm>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -38,22 +40,31 @@ class DeletedKeys : public CommandTest {
 
   void ExpectBoundedSteps() {
     const auto view = db_->View();
+    ExpectBoundedSteps(*view, kAscending);
+    ExpectBoundedSteps(*view, kDescending);
+    ExpectResumableRead(*view);
+  }
+
+  void ExpectBoundedSteps(const ReadableState& view, KeyOrder order) {
     const SkipLimit total(SkipLimit::kOnlyCount);
     std::vector<std::string> keys;
-    for (std::optional<std::string> first = ""; first;) {
-      const SkipLimit limit(kLimit);
+    std::set<std::string> starts;
+    for (std::optional<std::string> start = ""; start;) {
+      ASSERT_TRUE(starts.insert(*start).second);
+      const SkipLimit limit(kLimit, order);
       const std::optional<std::string>& stop = limit.stop(Family::kRecords);
-      const std::vector<std::string> found = view->Keys(*first, "", SIZE_MAX).value();
-      for (const std::string& key : found) {
-        if (!stop || key < *stop) keys.push_back(key);
-      }
-      ASSERT_NE(stop, first);
+      const auto add = [&](std::string_view key, const RecordHead&, std::string_view) {
+        if (!stop || order.Precedes(key, *stop)) keys.emplace_back(key);
+        return true;
+      };
+      const auto [first, last] = order.Between(*start, "");
+      ASSERT_TRUE(view.Visit(first, last, {.order = order}, add));
       EXPECT_LE(limit.skipped(), 2 * kLimit);
-      first = stop;
+      start = stop ? std::optional(order.Before(*stop)) : std::nullopt;
     }
+    if (order.descending) std::ranges::reverse(keys);
     EXPECT_EQ(keys, kept_);
     EXPECT_GE(total.skipped(), 1000 - kept_.size());
-    ExpectResumableRead(*view);
   }
 
   void ExpectResumableRead(const ReadableState& view) {

@@ -29,6 +29,23 @@ TEST(SequentialReads, PrefetchesEachByteOnceAndBeforeItIsRead) {
   }
 }
 
+TEST(BackwardReads, PrefetchesEachByteOnceDownToTheStartOfTheFile) {
+  BackwardReads reads;
+  std::uint64_t prefetched = 998 * kBlock;
+  for (std::uint64_t end = 1000 * kBlock; end > 0; end -= kBlock) {
+    ASSERT_GE(end - kBlock, prefetched);
+    EXPECT_EQ(reads.HasPrefetched(end - kBlock), end <= 998 * kBlock);
+    const BackwardReads::Range next = reads.OnRead({end - kBlock, end});
+    if (next.begin == next.end) continue;
+    EXPECT_EQ(next.end, prefetched);
+    prefetched = next.begin;
+  }
+  for (std::uint64_t begin = 2000 * kBlock; begin < 2100 * kBlock; begin += kBlock) {
+    const BackwardReads::Range next = reads.OnRead({begin, begin + kBlock});
+    EXPECT_EQ(next.begin, next.end) << "these reads go forward";
+  }
+}
+
 TEST(SequentialReads, IgnoresPointReadsOfAnySize) {
   SequentialReads reads;
   for (std::uint64_t i = 1; i < 1000; ++i) EXPECT_FALSE(Prefetches(reads, 2 * i * kBlock));

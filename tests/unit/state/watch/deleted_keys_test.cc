@@ -4,6 +4,7 @@
 
 #include <random>
 #include <set>
+#include <vector>
 
 #include "storage/state/counting_state.h"
 #include "tests/unit/state/range_command_test.h"
@@ -63,6 +64,33 @@ TEST_F(RecentScan, PassesFewOfTheKeysThatCameAndWent) {
   Must(Do({PutOp("q/z", "6")}));
   EXPECT_EQ(Scan(index), (Names{"q/a=1", "q/m=2", "q/z=3"}));
   EXPECT_LT(work_.rows_read, 200U);
+}
+
+TEST_F(RecentScan, ADescendingScanReadsAtMostTwiceTheRowsOfLongHistories) {
+  std::vector<raft::Index> rounds;
+  for (int round = 0; round < 40; ++round) {
+    Fill("q/", 200);
+    rounds.push_back(db_->applied().index);
+    if (round == 30) {
+      ASSERT_TRUE(db_->Flush());
+    }
+  }
+  const auto view = db_->View();
+  const auto rows_read = [&](raft::Index index, KeyOrder order) {
+    Work work;
+    int keys = 0;
+    const auto add = [&](const PastKey& past) {
+      const Record expected = GetAsOf(*view, past.key, index).value().record.value();
+      EXPECT_EQ(past.head.value().mod_index, expected.mod_index);
+      return ++keys < 50;
+    };
+    EXPECT_TRUE(
+        ForEachAsOf(CountingState(*view, work), "q/", "q0", index, add, true, nullptr, order));
+    return work.rows_read;
+  };
+  for (const raft::Index index : rounds) {
+    EXPECT_LE(rows_read(index, kDescending), 2 * rows_read(index, kAscending)) << index;
+  }
 }
 
 void AddDeletion(ChangeLog& log, raft::Index index, const std::string& key, raft::Index created) {
