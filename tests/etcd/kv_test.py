@@ -48,6 +48,27 @@ class Kv(EtcdTest):
         self.assertEqual([kv.key for page in pages for kv in page.kvs], keys)
         self.assertEqual(self.call("Range", **request).count, 1201)
 
+    def test_a_descending_list_has_exact_counts_in_each_page(self):
+        keys = self.fill(b"down/", 1300)
+        request = {**under(b"down/"), "limit": 600, "sort_order": "DESCEND"}
+        pages = [self.call("Range", **request)]
+        self.call("DeleteRange", key=keys[50], range_end=keys[800])
+        while pages[-1].more:
+            rest = {**request, "range_end": pages[-1].kvs[-1].key}
+            pages.append(self.call("Range", **rest, revision=pages[0].header.revision))
+        self.assertEqual([page.count for page in pages], [1300, 700, 100])
+        self.assertEqual([kv.key for page in pages for kv in page.kvs], keys[::-1])
+        self.assertEqual(self.call("Range", **request).count, 550)
+
+    def test_a_large_descending_read_sees_only_the_earlier_writes_of_its_txn(self):
+        keys = [b"deferred/%d" % number for number in range(6)]
+        for key in keys:
+            self.call("Put", key=key, value="v" * 700_000)
+        read = {"request_range": {**under(b"deferred/"), "limit": 5, "sort_order": "DESCEND"}}
+        result = self.call("Txn", success=[put(keys[3], "new"), read, put(keys[4], "new")]).responses[1].response_range
+        self.assertEqual(([kv.key for kv in result.kvs], result.count, result.more), (keys[:0:-1], 6, True))
+        self.assertEqual([kv.key for kv in result.kvs if kv.value == b"new"], [keys[3]])
+
     def test_a_page_may_start_anywhere_in_a_counted_range(self):
         keys = self.fill(b"counted/", 1300)
         request = {**under(b"counted/"), "limit": 3, "revision": self.call("Range", key="a").header.revision}

@@ -68,8 +68,8 @@ struct ItemOrder {
   }
 };
 
-bool IsInKeyOrder(const Query& query) {
-  return query.read.sort_by == SortBy::kKey && !query.read.descending;
+bool IsInScanOrder(const Query& query) {
+  return query.read.sort_by == SortBy::kKey && query.read.descending == query.scans_descending;
 }
 
 bool IsFiltered(const Query& query) {
@@ -118,14 +118,14 @@ bool NeedsValues(const Query& query) {
 }
 
 bool ListsAllKeysInOrder(const Query& query) {
-  return IsInKeyOrder(query) && !IsFiltered(query);
+  return IsInScanOrder(query) && !IsFiltered(query);
 }
 
 std::uint64_t Collector::wanted() const {
   const RangeRead& read = query_.read;
   if (read.count_only) return 0;
   if (query_.candidates != 0) return query_.candidates - std::min(query_.candidates, count());
-  if (read.limit == 0 || !IsInKeyOrder(query_)) return kUnlimited;
+  if (read.limit == 0 || !IsInScanOrder(query_)) return kUnlimited;
   if (IsFiltered(query_)) return left_out_ ? 0 : kUnlimited;
   return limit_ - items_.size();
 }
@@ -138,17 +138,17 @@ void Collector::Add(Item item) {
   const ItemOrder order{query_.read};
   if (limit_ != 0 && items_.size() == limit_) {
     left_out_ = true;
-    if (IsInKeyOrder(query_) || !order(item, items_.front())) return;
+    if (IsInScanOrder(query_) || !order(item, items_.front())) return;
     RemoveLast();
   }
   bytes_ += BytesOf(item);
   items_.push_back(std::move(item));
-  if (!IsInKeyOrder(query_)) std::push_heap(items_.begin(), items_.end(), order);
+  if (!IsInScanOrder(query_)) std::push_heap(items_.begin(), items_.end(), order);
   if (limit_ != 0) ShortenToFit();
 }
 
 void Collector::RemoveLast() {
-  if (!IsInKeyOrder(query_)) std::pop_heap(items_.begin(), items_.end(), ItemOrder{query_.read});
+  if (!IsInScanOrder(query_)) std::pop_heap(items_.begin(), items_.end(), ItemOrder{query_.read});
   bytes_ -= BytesOf(items_.back());
   items_.pop_back();
 }
@@ -172,7 +172,7 @@ void Collector::Clear() {
 }
 
 bool Collector::Sort(std::size_t records) {
-  if (IsInKeyOrder(query_)) return true;
+  if (IsInScanOrder(query_)) return true;
   for (; records > 0 && sorted_ < items_.size(); --records) {
     const auto heap_end = items_.end() - static_cast<std::ptrdiff_t>(sorted_++);
     std::pop_heap(items_.begin(), heap_end, ItemOrder{query_.read});

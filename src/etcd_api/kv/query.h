@@ -25,6 +25,7 @@ struct Query {
   // sort target and a limit, but neither a sort order nor a filter.
   std::uint64_t candidates = 0;
   std::function<bool(const Item&)> filter{};  // applies in addition to the filters of `read`
+  bool scans_descending = false;              // the records arrive from the highest key down
 };
 
 // The request must be valid.
@@ -33,7 +34,7 @@ Query ToQuery(const pb::RangeRequest& request, const KeySpace& keys);
 bool PassesFilters(const Query& query, const Item& item);
 // False if the keys and their metadata are enough to execute the query.
 bool NeedsValues(const Query& query);
-// True if the result is the start of the range, without gaps.
+// True if the result is the start of the scan, without gaps.
 bool ListsAllKeysInOrder(const Query& query);
 
 // Holds no more than `limit` records at a time.
@@ -52,7 +53,7 @@ class Collector {
                      std::size_t shares = 1)
       : query_(query), max_bytes_(max_bytes), shortened_bytes_(max_bytes / shares) {}
 
-  // The records must come in the order of their keys.
+  // The records must come in the order of their keys, as Query::scans_descending says.
   void Add(Item item);
   // Counts keys that follow, once wanted() is 0.
   void Skip(std::uint64_t keys) { count_ += keys; }
@@ -83,7 +84,7 @@ class Collector {
   const std::size_t max_bytes_;
   const std::size_t shortened_bytes_;
   std::uint64_t limit_ = query_.read.limit;  // lower once the result has been shortened
-  // Unless the result is in key order, the unsorted ones are a heap with the last one on top.
+  // Unless the result is in scan order, the unsorted ones are a heap with the last one on top.
   std::deque<Item> items_;
   std::size_t sorted_ = 0;  // at the end of `items_`
   std::uint64_t count_ = 0;

@@ -25,13 +25,19 @@ constexpr std::chrono::milliseconds kMaxWaitForEntry{100};
 constexpr std::size_t kPieceBytes = 256 << 10;
 constexpr std::size_t kRecordsSortedPerStep = 2'048;
 
+Query WithBestScanOrder(Query query) {
+  const RangeRead& read = query.read;
+  query.scans_descending = read.sort_by == SortBy::kKey && read.descending && !read.count_only;
+  return query;
+}
+
 class Execution : public std::enable_shared_from_this<Execution> {
  public:
   Execution(ViewPtr view, Query query, std::vector<Part> parts,
             std::function<void(Result<RangeResult>)> done, const pb::ResponseOp* response)
       : view_(std::move(view)),
         exchange_(*view_->exchange),
-        query_(std::move(query)),
+        query_(WithBestScanOrder(std::move(query))),
         all_parts_(std::move(parts)),
         done_(std::move(done)),
         response_(response),
@@ -50,6 +56,7 @@ class Execution : public std::enable_shared_from_this<Execution> {
   void Fail(const Status& status, ErrorCode code);
   void FailAsTooLarge();
   void FailForRepeat(std::size_t bytes);
+  std::vector<Part> PartsInScanOrder() const;
   void StartOver();
   void AwaitMemory(std::size_t bytes);
   void Get(const Part& part);
@@ -74,6 +81,8 @@ class Execution : public std::enable_shared_from_this<Execution> {
     return query_.read.limit != 0 && !query_.read.count_only &&
            checkpoints_.size() < kMaxCheckpoints;
   }
+  // What remains to be counted is always scanned upwards, where the node has known counts.
+  bool NextPageDescends() const { return query_.scans_descending && collector_.wanted() != 0; }
   std::uint64_t RevisionOf(const Part& part) const {
     return part.revision != 0 ? part.revision : view_->revision;
   }
@@ -83,10 +92,9 @@ class Execution : public std::enable_shared_from_this<Execution> {
 
   const ViewPtr view_;
   const Exchange& exchange_;
-  const Query query_;
+  Query query_;
   const std::vector<Part> all_parts_;
-  std::vector<Part> parts_ =
-      all_parts_;  // the first key of the current part advances with each page
+  std::vector<Part> parts_ = PartsInScanOrder();  // each page shortens the current one
   const std::function<void(Result<RangeResult>)> done_;
   const pb::ResponseOp* const response_;
   const std::size_t earlier_bytes_;
@@ -133,10 +141,14 @@ void Execution::FailForRepeat(std::size_t bytes) {
   done_(tl::make_unexpected(std::move(error)));
 }
 
+std::vector<Part> Execution::PartsInScanOrder() const {
+  return query_.scans_descending ? std::vector(all_parts_.rbegin(), all_parts_.rend()) : all_parts_;
+}
+
 // The results of a transaction's earlier operations cannot be released.
 void Execution::StartOver() {
   collector_.Clear();
-  parts_ = all_parts_;
+  parts_ = PartsInScanOrder();
   part_ = 0;
   checkpoints_.clear();
   tail_count_ = 0;
@@ -226,6 +238,7 @@ void Execution::Scan(const Part& part, const std::string& last) {
   options.single_page = true;
   options.count_only = collector_.wanted() == 0;
   options.keys_only = !NeedsValues(query_);
+  options.descending = NextPageDescends();
   // A count has no page size, so that the node can add the counts that it knows.
   options.page_items = static_cast<std::uint32_t>(
       std::min(collector_.wanted(), first_page ? kFirstPageItems : kLaterPageItems));
@@ -244,6 +257,11 @@ void Execution::Scan(const Part& part, const std::string& last) {
 }
 
 void Execution::OnScanFailed(Error error) {
+  // The node runs the previous release, so the collector sorts the records.
+  if (error.code == ErrorCode::kUnsupported && std::exchange(query_.scans_descending, false)) {
+    StartOver();
+    return Continue();
+  }
   const bool lost = error.code == ErrorCode::kCompacted || internal::IsCausedByCorruption(error);
   const bool leader_has_it = lost && view_->kept_view != 0;
   if (leader_has_it && !std::exchange(at_leader_, true)) return Continue();
@@ -251,6 +269,7 @@ void Execution::OnScanFailed(Error error) {
 }
 
 void Execution::OnPage(ScanPage& page) {
+  const bool descended = NextPageDescends();
   RecordProof(page);
   if (page.items.empty()) collector_.Skip(page.count);
   for (Item& item : page.items) collector_.Add(std::move(item));
@@ -258,7 +277,12 @@ void Execution::OnPage(ScanPage& page) {
     ++part_;
     return;
   }
-  parts_[part_].keys.first = std::move(page.resume);
+  KeyOrRange& rest = parts_[part_].keys;
+  if (descended) {
+    rest.last = std::move(page.resume);
+  } else {
+    rest.first = std::move(page.resume);
+  }
   if (const auto range = collector_.wanted() == 0 ? OnlyRange() : std::nullopt) {
     UseKnownCounts(*range);
   }
@@ -271,6 +295,8 @@ void Execution::UseKnownCounts(const Range& range) {
   if (const auto all = counts.FindTail(RevisionOf(part), range); all && all->first == range.first) {
     part.keys.last = part.keys.first;
     tail_count_ = all->count - collector_.count();
+  } else if (query_.scans_descending) {
+    return;  // the end of the range has been counted first
   } else if (auto tail = counts.FindTail(RevisionOf(part), {part.keys.first, range.last})) {
     part.keys.last = std::move(tail->first);
     tail_count_ = tail->count;
@@ -280,15 +306,17 @@ void Execution::UseKnownCounts(const Range& range) {
 }
 
 void Execution::RememberCounts(const Range& range) {
-  const auto remember = [&](const std::string& first, std::uint64_t keys_before) {
-    view_->lists->counts.Add(RevisionOf(parts_.front()), {first, range.last},
-                             summary_.count - keys_before);
+  const auto remember = [&](const Range& rest, std::uint64_t other_keys) {
+    view_->lists->counts.Add(RevisionOf(parts_.front()), rest, summary_.count - other_keys);
   };
-  remember(range.first, 0);
+  remember(range, 0);
   for (const Checkpoint& checkpoint : checkpoints_)
-    remember(checkpoint.key, checkpoint.keys_before);
-  if (ListsAllKeysInOrder(query_))
-    remember(BoundAfter(collector_.items().back().key), collector_.items().size());
+    remember({checkpoint.key, range.last}, checkpoint.keys_before);
+  if (!ListsAllKeysInOrder(query_)) return;
+  const std::string& key = collector_.items().back().key;
+  const Range rest =
+      query_.scans_descending ? Range{range.first, key} : Range{BoundAfter(key), range.last};
+  remember(rest, collector_.items().size());
 }
 
 void Execution::Finish() {
