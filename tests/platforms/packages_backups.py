@@ -51,7 +51,7 @@ def wait_for_upload(machine: Machine) -> None:
 
 def schedule(machine: Machine) -> None:
     step("scheduling backups, and taking those of a week")
-    user, settings, enable, expectation = code_blocks(PAGE, "Schedule backups")
+    user, _, settings, enable, expectation = code_blocks(PAGE, "Schedule backups")  # Access control is on already.
     follow(machine, user)
     machine.append("/etc/quorate/backup.env", for_one_node(settings))
     machine.edit_unit(f"{RETRY_TIMER}.d/quick.conf", "[Timer]\nOnActiveSec=\nOnActiveSec=10s")
