@@ -38,7 +38,7 @@ target_include_directories(quorate_page PRIVATE ${PROJECT_SOURCE_DIR})
 # The rest of `quorated`, except main().
 quorate_library(quorate_server
   peer_dispatcher.cc serve.cc server.cc
-  etcd/etcd_port.cc etcd/etcd_server.cc etcd/forecast_resumes.cc etcd/local_store.cc etcd/local_view.cc
+  etcd/etcd_port.cc etcd/etcd_server.cc etcd/forecast_floor.cc etcd/local_store.cc etcd/local_view.cc
   auth/authenticator.cc auth/authorizer.cc auth/catch_up.cc auth/certificate_authentication.cc
   auth/fair_share.cc auth/guess_limiter.cc auth/password_authenticator.cc auth/password_checker.cc
   auth/pending_access.cc auth/quotas.cc auth/redaction.cc

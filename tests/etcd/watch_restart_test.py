@@ -141,18 +141,6 @@ class ShortRetentionTest(WatchTest):
         wait_until(is_compacted, 30, "the floor does not rise", interval=0.2)
 
 
-class MergingSummary(ShortRetentionTest):
-    def test_a_watch_survives_a_restart_during_which_the_summary_merges(self):
-        node, key = self.cluster[1], "services/855/config"
-        stream, position = self.watch(node, key=key)
-        self.put_keys([f"services/{number:03}/status" for number in range(900)])
-        self.pass_the_retention()
-        self.restart(node)
-        self.put_keys([f"requests/{number:03}" for number in range(200)])
-        self.displace_recent_changes()
-        self.check_resumes(node, self.last_position(stream, position), key)
-
-
 class ShortRetention(ShortRetentionTest):
     def count_compacted(self, node):
         counts = re.findall(r'quorate_refusals_total\{reason="COMPACTED"} (\d+)', node.http("/metrics")[1])
@@ -192,14 +180,27 @@ class ShortRetention(ShortRetentionTest):
         self.put("json/b")
         self.assertEqual([event["kv"]["key"] for event in lines.receive()["result"]["events"]], [b64("json/b")])
 
-    def test_a_quiet_watch_survives_a_rolling_restart_without_a_response(self):
-        position = self.put("other")
+    def test_a_quiet_watch_gets_a_change_that_is_made_while_its_node_is_down(self):
+        leader = self.cluster.leader()
+        follower = next(node for node in self.cluster if node is not leader)
+        watches = [
+            (node, keys, *self.watch(node, **keys))
+            for node in (follower, leader)
+            for keys in ({"key": f"down{node.id}/key"}, keys_under(f"down{node.id}"))
+        ]
         self.pass_the_retention()
-        for node in self.cluster:
-            stream, _ = self.watch(node, key="rolling", start_revision=position + 1)
-            self.restart(node)
-            self.assertIsNone(self.last_position(stream, None))
-        self.check_resumes(self.cluster[1], position, "rolling")
+        self.cluster.enable_history("", retention="1h")  # The changes below stay above the floor.
+        self.addCleanup(self.cluster.enable_history, "", retention="4s")
+        written = {}
+        for node in (follower, leader):
+            node.terminate()
+            written[node] = self.put(f"down{node.id}/key")
+            self.displace_recent_changes()
+            node.start()
+            self.cluster.wait_ready()
+        for node, keys, stream, position in watches:
+            resumed, _ = self.watch(node, start_revision=self.last_position(stream, position) + 1, **keys)
+            self.assertEqual([event.kv.mod_revision for event in resumed.receive().events], [written[node]])
 
     def test_a_watch_among_busy_neighbours_is_told_its_position(self):
         node = self.cluster[1]
@@ -241,14 +242,11 @@ class ShortRetention(ShortRetentionTest):
 
     def test_a_raft_snapshot_cancels_no_watch_that_another_member_knows_about(self):
         leader = self.cluster.leader()
-        first, second = (node for node in self.cluster if node is not leader)
-        stream, position = self.watch(leader, key="told")
-        self.install_a_snapshot(first)
+        follower = next(node for node in self.cluster if node is not leader)
+        position = self.put("other")
+        self.install_a_snapshot(follower)
         self.pass_the_retention()
-        self.check_resumes(first, position, "confirmed")
-        self.install_a_snapshot(second)
-        self.restart(leader)
-        self.assertGreater(self.last_position(stream, position), position)
+        self.check_resumes(follower, position, "confirmed")
 
 
 class Restore(ShortRetentionTest):

@@ -14,7 +14,6 @@
 #include "quorate/level.h"
 #include "quorate/options.h"
 #include "src/etcd_api/rpc/reported_state.h"
-#include "src/etcd_api/rpc/resume_forecast.h"
 #include "src/etcd_api/rpc/version.h"
 #include "src/http_api/message/call_inbox.h"
 #include "src/memory/pool.h"
@@ -53,7 +52,8 @@ struct Node {
   std::function<std::uint64_t()> requested_floor = [] { return std::uint64_t{0}; };
   // This node has seen no change up to this revision, as after a Raft snapshot.
   std::function<std::uint64_t()> summary_start = [] { return UINT64_MAX; };
-  ResumeForecast resume_forecast{};  // set when the node begins to stop
+  // Set when the node begins to stop: the floor that its clients may find when they reconnect.
+  std::uint64_t expected_floor = UINT64_MAX;
   // Starts defragmenting this node's database, and returns at once.
   std::function<void()> defragment = [] {};
   // Renders /metrics, and later passes the text or an error to its argument on the thread of

@@ -13,7 +13,6 @@
 #include <string_view>
 #include <unordered_map>
 
-#include "src/etcd_api/rpc/resume_forecast.h"
 #include "src/etcd_api/watch/change_window.h"
 #include "src/etcd_api/watch/feed.h"
 #include "src/etcd_api/watch/hub.h"
@@ -67,12 +66,9 @@ class Delivery {
   // Returns true if every watch has sent its events up to revision(). Otherwise it arranges that
   // they will.
   bool CatchUp();
-  // Marks the watches that could resume below the floor, because their range is unchanged. Returns
-  // the one with the oldest position.
-  std::optional<QuietRange> MarkQuietWatches(const ResumeForecast& forecast);
-  // Reports the position to each watch that asked for progress, or that may be cancelled when it
-  // resumes below `floor`. The marked watches may be cancelled only below `quiet_floor`.
-  void SendLastProgress(std::uint64_t floor, std::uint64_t quiet_floor);
+  // Reports the position to each watch that asked for progress, or whose client would resume below
+  // `floor`.
+  void SendLastProgress(std::uint64_t floor);
 
  private:
   // The memory with which a watch can read and send its next events.
@@ -101,7 +97,6 @@ class Delivery {
     std::optional<Needs> needs{};
     memory::Charge reserved{};  // for its next message
     std::optional<Clock::time_point> starved_at{};
-    bool quiet = false;  // see MarkQuietWatches()
 
     std::uint64_t resume_revision() const { return std::max(spec.resumes_after, last_event) + 1; }
   };

@@ -76,20 +76,6 @@ bool Hub::DeservesDisjointFeed(const Interest& interest) const {
   });
 }
 
-void Hub::CheckOthers(QuietRange quiet, std::function<void(bool)> done) {
-  if (!oldest_quiet_ || quiet.after < oldest_quiet_->after) oldest_quiet_ = std::move(quiet);
-  others_check_.Then(
-      [done = std::move(done)](const Result<bool>& known) { done(known.value_or(false)); });
-}
-
-// The clients of a sole member wait for its restart.
-void Hub::StartOthersCheck(SharedRead<bool>::Done done) {
-  source_->AskOthers(std::exchange(oldest_quiet_, std::nullopt).value_or(QuietRange()),
-                     [done = std::move(done)](const OthersAnswer& answer) {
-                       done(answer.alone || answer.unchanged_through != 0);
-                     });
-}
-
 void Hub::KeepFresh() {
   if (feeds_.empty() && !reading_state_) StartStateRead();
 }

@@ -7,14 +7,12 @@
 #include <functional>
 #include <map>
 #include <memory>
-#include <optional>
 #include <string>
 #include <tuple>
 #include <utility>
 #include <vector>
 
 #include "src/etcd_api/rpc/key_space.h"
-#include "src/etcd_api/rpc/shared_read.h"
 #include "src/etcd_api/watch/catch_up_queue.h"
 #include "src/etcd_api/watch/change_window.h"
 #include "src/etcd_api/watch/feed.h"
@@ -57,10 +55,6 @@ class Hub : public std::enable_shared_from_this<Hub> {
   Fetcher& fetcher() { return *fetcher_; }
   CatchUpQueue& catch_up() { return *catch_up_; }
 
-  // Finds out whether a quiet watch could resume while this node is down. Concurrent calls share
-  // the answer for the oldest position, which asks the most of a member's memory.
-  void CheckOthers(QuietRange quiet, std::function<void(bool can_resume)> done);
-
   Clock::time_point fresh_at() const { return source_->fresh_at(); }
   // Renews fresh_at() if no feed does.
   void KeepFresh();
@@ -76,7 +70,6 @@ class Hub : public std::enable_shared_from_this<Hub> {
   bool DeservesDisjointFeed(const Interest& interest) const;
   void PruneFeeds();
   void StartStateRead();
-  void StartOthersCheck(SharedRead<bool>::Done done);
 
   const std::shared_ptr<Source> source_;
   const std::shared_ptr<const KeySpace> keys_;
@@ -89,10 +82,6 @@ class Hub : public std::enable_shared_from_this<Hub> {
 
   bool reading_state_ = false;
   std::vector<std::weak_ptr<const StateCallback>> state_readers_;  // they wait for the next read
-
-  std::optional<QuietRange> oldest_quiet_;  // of the calls that wait for the next check
-  SharedRead<bool> others_check_{
-      [this](SharedRead<bool>::Done done) { StartOthersCheck(std::move(done)); }};
 };
 
 }  // namespace quorate::etcd_api::watch

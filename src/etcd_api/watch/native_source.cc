@@ -82,10 +82,6 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
     AskForPage({std::move(request), std::move(done)});
   }
 
-  void AskOthers(QuietRange quiet, OthersCallback done) override {
-    AskOtherMembers(node_, user_, silent_, std::move(quiet), std::move(done));
-  }
-
   Clock::time_point fresh_at() const override { return fresh_at_; }
 
  private:
@@ -224,11 +220,11 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
     QuietRange quiet{read.request.range, read.request.after};
     error.have = std::max(error.have, quiet.after + 2);
     if (quiet.after >= node_.summary_start()) return read.done(tl::make_unexpected(error));
-    AskOthers(std::move(quiet),
-              [error = std::move(error), done = std::move(read.done)](const OthersAnswer& answer) {
-                if (answer.unchanged_through == 0) return done(tl::make_unexpected(error));
-                done(ChangePage{.next = {.index = answer.unchanged_through}});
-              });
+    AskOtherMembers(node_, user_, silent_, std::move(quiet),
+                    [error = std::move(error), done = std::move(read.done)](std::uint64_t through) {
+                      if (through == 0) return done(tl::make_unexpected(error));
+                      done(ChangePage{.next = {.index = through}});
+                    });
   }
 
   void OnPage(Result<ChangePage> page, PageRead read) {

@@ -17,8 +17,7 @@ constexpr std::chrono::seconds kSilentMemberPause{5};
 class MemberInquiry : public std::enable_shared_from_this<MemberInquiry> {
  public:
   MemberInquiry(const Node& node, std::shared_ptr<http_api::UserClient> user,
-                std::shared_ptr<SilentMembers> silent, QuietRange quiet,
-                Source::OthersCallback done)
+                std::shared_ptr<SilentMembers> silent, QuietRange quiet, UnchangedCallback done)
       : node_(node),
         user_(std::move(user)),
         silent_(std::move(silent)),
@@ -31,19 +30,16 @@ class MemberInquiry : public std::enable_shared_from_this<MemberInquiry> {
         [self = shared_from_this()](const boost::system::error_code&) { self->OnTimeout(); });
     user_->client.AsyncListMembers(CallOptions().Node(node_.id).Cancellation(cancellation_),
                                    [self = shared_from_this()](const Result<MemberList>& list) {
-                                     list ? self->OnMembers(*list) : self->Finish({});
+                                     list ? self->OnMembers(*list) : self->Finish(0);
                                    });
   }
 
  private:
   void OnMembers(const MemberList& list) {
-    bool alone = true;
     for (const MemberInfo& member : list.members) {
-      if (member.id == node_.id) continue;
-      alone = false;
-      if (member.connected && !IsSilent(member.id)) Ask(member.id);
+      if (member.id != node_.id && member.connected && !IsSilent(member.id)) Ask(member.id);
     }
-    if (awaited_.empty()) Finish({.alone = alone});
+    if (awaited_.empty()) Finish(0);
   }
 
   bool IsSilent(std::uint64_t member) const {
@@ -72,31 +68,31 @@ class MemberInquiry : public std::enable_shared_from_this<MemberInquiry> {
     if (page) {
       const std::uint64_t unchanged =
           page->changes.empty() ? page->next.index : page->changes.front().revision - 1;
-      if (unchanged > quiet_.after) Finish({.unchanged_through = unchanged});
+      if (unchanged > quiet_.after) Finish(unchanged);
     }
-    if (awaited_.empty()) Finish({});
+    if (awaited_.empty()) Finish(0);
   }
 
   void OnTimeout() {
     if (!done_) return;
     for (const std::uint64_t member : awaited_)
       (*silent_)[member] = Clock::now() + kSilentMemberPause;
-    Finish({});
+    Finish(0);
   }
 
-  void Finish(const OthersAnswer& answer) {
-    const Source::OthersCallback done = std::exchange(done_, nullptr);
+  void Finish(std::uint64_t unchanged_through) {
+    const UnchangedCallback done = std::exchange(done_, nullptr);
     if (!done) return;
     timer_.cancel();
     cancellation_.Cancel();
-    done(answer);
+    done(unchanged_through);
   }
 
   const Node& node_;
   const std::shared_ptr<http_api::UserClient> user_;
   const std::shared_ptr<SilentMembers> silent_;
   const QuietRange quiet_;
-  Source::OthersCallback done_;
+  UnchangedCallback done_;
   const Cancellation cancellation_ = Cancellation::Make();
   boost::asio::steady_timer timer_;
   std::set<std::uint64_t> awaited_;
@@ -106,7 +102,7 @@ class MemberInquiry : public std::enable_shared_from_this<MemberInquiry> {
 
 void AskOtherMembers(const Node& node, std::shared_ptr<http_api::UserClient> user,
                      std::shared_ptr<SilentMembers> silent, QuietRange quiet,
-                     Source::OthersCallback done) {
+                     UnchangedCallback done) {
   std::make_shared<MemberInquiry>(node, std::move(user), std::move(silent), std::move(quiet),
                                   std::move(done))
       ->Start();

@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 
@@ -11,6 +12,15 @@
 
 namespace quorate::etcd_api::watch {
 
+// A range that may be unchanged after a revision. The next revision must be committed.
+struct QuietRange {
+  Range range{};
+  std::uint64_t after = 0;
+};
+
+// Receives the revision up to which the range is unchanged, or 0 if no member confirms any.
+using UnchangedCallback = std::function<void(std::uint64_t unchanged_through)>;
+
 // The members that have left an inquiry unanswered, and when each is asked again.
 using SilentMembers = std::map<std::uint64_t, Clock::time_point>;
 
@@ -18,6 +28,6 @@ using SilentMembers = std::map<std::uint64_t, Clock::time_point>;
 // with the first answer that passes the quiet range's position, or after at most a second.
 void AskOtherMembers(const Node& node, std::shared_ptr<http_api::UserClient> user,
                      std::shared_ptr<SilentMembers> silent, QuietRange quiet,
-                     Source::OthersCallback done);
+                     UnchangedCallback done);
 
 }  // namespace quorate::etcd_api::watch

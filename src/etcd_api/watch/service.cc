@@ -18,8 +18,6 @@ namespace {
 constexpr std::chrono::milliseconds kTickInterval{200};
 // How long streams may catch up when the node stops. The port closes its connections after 500 ms.
 constexpr std::chrono::milliseconds kMaxDrainTime{300};
-// The part of that time for the search for quiet watches, which compares each with many key ranges.
-constexpr std::chrono::milliseconds kMaxQuietCheckTime{100};
 
 class Service : public std::enable_shared_from_this<Service> {
  public:
@@ -42,9 +40,6 @@ class Service : public std::enable_shared_from_this<Service> {
     if (std::exchange(draining_, true)) return;
     drain_timer_.expires_after(kMaxDrainTime);
     ForEachStream(&Stream::Drain);
-    ForEachStream([end = Clock::now() + kMaxQuietCheckTime](Stream& stream) {
-      if (Clock::now() < end) stream.CheckQuietWatches();
-    });
     drain_timer_.async_wait([weak = weak_from_this()](const boost::system::error_code& error) {
       if (const auto self = weak.lock(); self != nullptr && !error)
         self->ForEachStream(&Stream::Stop);

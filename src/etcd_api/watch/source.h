@@ -33,18 +33,6 @@ struct ClusterState {
   std::uint64_t requested_floor = 0;  // as in Node, and at most `floor`
 };
 
-// A range that may be unchanged after a revision.
-struct QuietRange {
-  Range range{};
-  std::uint64_t after = 0;
-};
-
-// What the other members know about a QuietRange.
-struct OthersAnswer {
-  std::uint64_t unchanged_through = 0;  // 0 if none of them confirms that it is unchanged
-  bool alone = false;                   // the cluster has no other member
-};
-
 struct PageRequest {
   Range range{};
   std::uint64_t after = 0;
@@ -64,7 +52,6 @@ class Source {
  public:
   using StateCallback = std::function<void(Result<ClusterState>)>;
   using PageCallback = std::function<void(Result<ChangePage>)>;
-  using OthersCallback = std::function<void(const OthersAnswer&)>;
 
   virtual ~Source() = default;
 
@@ -72,8 +59,6 @@ class Source {
   // A page may start below the floor, if a member still knows the changes or that there were none.
   // With kCompacted, Error::have is the first revision at which any watch can start.
   virtual void NextPage(PageRequest request, PageCallback done) = 0;
-  // Makes only one short attempt. The revision after `quiet.after` must be committed.
-  virtual void AskOthers(QuietRange quiet, OthersCallback done) = 0;
   // The latest time at which an answer of the cluster is known to have been up to date.
   virtual Clock::time_point fresh_at() const = 0;
 };

@@ -113,7 +113,7 @@ void Stream::Run() {
   scheduled_ = false;
   ExecuteRequests();
   if (delivery_.Pump()) Schedule();
-  if (draining_ && delivery_.CatchUp() && !awaits_others_) return Stop();
+  if (draining_ && delivery_.CatchUp()) return Stop();
   if (!MustPause() && std::exchange(paused_, false)) {
     exchange_->call->PauseReading(false);
   }
@@ -194,26 +194,13 @@ void Stream::Drain() {
   });
 }
 
-void Stream::CheckQuietWatches() {
-  std::optional<QuietRange> oldest = delivery_.MarkQuietWatches(exchange_->node.resume_forecast);
-  if (!oldest) return;
-  awaits_others_ = true;
-  hub_->CheckOthers(*std::move(oldest), [weak = weak_from_this()](bool can_resume) {
-    const auto self = weak.lock();
-    if (self == nullptr) return;
-    self->awaits_others_ = false;
-    self->quiet_can_resume_ = can_resume;
-    self->Schedule();
-  });
-}
-
+// A watch whose range is unchanged so far needs its position too. Below the floor, it would be
+// cancelled if the range changed before its client reconnects.
 void Stream::Stop() {
   if (exchange_->call->ended()) return;
   const Node& node = exchange_->node;
-  const std::uint64_t requested = node.requested_floor();
-  const std::uint64_t floor = std::max(node.resume_forecast.floor, requested);
   if (!delivery_.IsWithinRevision())
-    delivery_.SendLastProgress(floor, quiet_can_resume_ ? requested : floor);
+    delivery_.SendLastProgress(std::max(node.expected_floor, node.requested_floor()));
   exchange_->Fail(EtcdError(Code::kUnavailable, "server stopped"));
 }
 

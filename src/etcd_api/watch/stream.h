@@ -39,8 +39,6 @@ class Stream final : public Call::Listener, public std::enable_shared_from_this<
 
   // The node is stopping. The stream catches up with the cluster, and then calls Stop().
   void Drain();
-  // Finds out which watches can resume without a last progress. It may follow Drain().
-  void CheckQuietWatches();
   // Tells each watch how far it has come, if its client needs that to resume. Ends the call.
   void Stop();
 
@@ -79,10 +77,8 @@ class Stream final : public Call::Listener, public std::enable_shared_from_this<
   StalenessCheck staleness_;
   Clock::time_point progress_at_ = Clock::now() + kProgressInterval;
 
-  Hub::Pending last_read_;         // the strong read of Drain()
-  bool draining_ = false;          // that read has ended
-  bool awaits_others_ = false;     // for CheckQuietWatches()
-  bool quiet_can_resume_ = false;  // their answer
+  Hub::Pending last_read_;  // the strong read of Drain()
+  bool draining_ = false;   // that read has ended
 };
 
 }  // namespace quorate::etcd_api::watch

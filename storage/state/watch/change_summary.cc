@@ -103,15 +103,12 @@ void ChangeSummary::Generation::Add(std::string_view first, std::string_view las
     return;
   }
   spans.push_back({std::string(first), std::string(last), index});
-  if (spans.size() >= kMaxSpans) Merge(kMaxSpans / 2);
-}
-
-void ChangeSummary::Generation::Merge(std::size_t max_spans) {
+  if (spans.size() < kMaxSpans) return;
   std::ranges::sort(spans, {}, &ChangedSpan::first);
   JoinSpans(spans, [&](const ChangedSpan& before, std::size_t i) {
     return spans[i].first <= before.last;
   });
-  const std::vector<bool> apart = ChooseGaps(spans, max_spans - 1);
+  const std::vector<bool> apart = ChooseGaps(spans, kMaxSpans / 2 - 1);
   JoinSpans(spans, [&](const ChangedSpan& /*before*/, std::size_t i) { return !apart[i]; });
   sorted = spans.size();
   numbers = SpanIndex(spans);
@@ -130,13 +127,6 @@ std::vector<ChangedSpan> ChangeSummary::spans() const {
   std::vector<ChangedSpan> all = older_.spans;
   std::ranges::copy(newer_.spans, std::back_inserter(all));
   return all;
-}
-
-ChangeSummary ChangeSummary::Coarsened() const {
-  ChangeSummary coarse(start_);
-  coarse.newer_.spans = spans();
-  if (!coarse.newer_.spans.empty()) coarse.newer_.Merge(kMaxSpans / 4);
-  return coarse;
 }
 
 void ChangeSummary::Add(std::string_view first, std::string_view last, raft::Index index) {

@@ -36,9 +36,6 @@ class ChangeSummary {
   raft::Index start() const { return start_; }
   // The spans may overlap.
   std::vector<ChangedSpan> spans() const;
-  // Keeps only half as many gaps as a merge does. Those are very likely to outlast the next merges,
-  // also in another summary of the same changes.
-  ChangeSummary Coarsened() const;
 
   void Add(std::string_view first, std::string_view last, raft::Index index);
   // False if no key in [first, last) has changed after `after`. An empty `last` means no bound.
@@ -66,8 +63,6 @@ class ChangeSummary {
 
   struct Generation {
     void Add(std::string_view first, std::string_view last, raft::Index index);
-    // Requires at least one span.
-    void Merge(std::size_t max_spans);
     bool MayHaveChanged(std::string_view first, std::string_view last, raft::Index after) const;
 
     std::vector<ChangedSpan> spans;

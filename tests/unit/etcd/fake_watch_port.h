@@ -34,9 +34,6 @@ class FakeSource final : public watch::Source {
   void NextPage(watch::PageRequest request, PageCallback done) override {
     requests.emplace_back(std::move(request), std::move(done));
   }
-  void AskOthers(watch::QuietRange quiet, OthersCallback done) override {
-    inquiries.emplace_back(std::move(quiet), std::move(done));
-  }
   Clock::time_point fresh_at() const override { return fresh; }
 
   // Writes the keys at one revision, and leaves a gap before it.
@@ -81,7 +78,6 @@ class FakeSource final : public watch::Source {
   bool early_progress = false;       // the injected bug: a full page claims the newest revision
   std::deque<StateCallback> state_reads;
   std::vector<std::pair<watch::PageRequest, PageCallback>> requests;
-  std::vector<std::pair<watch::QuietRange, OthersCallback>> inquiries;
 
  private:
   Result<ChangePage> PageFor(const watch::PageRequest& request) const {

@@ -2,9 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <chrono>
-#include <optional>
 #include <string>
-#include <utility>
 
 #include "src/etcd_api/watch/staleness.h"
 #include "tests/unit/etcd/fake_watch_port.h"
@@ -91,20 +89,12 @@ TEST(EtcdWatchEnding, ADrainedStreamReportsTheNewestRevisionToQuietWatches) {
 }
 
 // Stops a stream with one watch that was created at revision 10, while the newest revision is 14.
-std::string ToldAtStop(Port& port, const pb::WatchRequest& creation,
-                       const std::optional<watch::OthersAnswer>& others = {}) {
+std::string ToldAtStop(Port& port, const pb::WatchRequest& creation) {
   port.Send(creation);
   port.Told();
   port.source->Put({"other"});
   port.source->Put({"other"});
   port.stream->Drain();
-  port.stream->CheckQuietWatches();
-  port.Settle();
-  EXPECT_EQ(port.source->inquiries.size(), others ? 1 : 0);
-  for (const auto& [quiet, done] : std::exchange(port.source->inquiries, {})) {
-    EXPECT_EQ(Ending(port), "");
-    done(others.value_or(watch::OthersAnswer()));
-  }
   std::string told = port.Told();
   EXPECT_EQ(Ending(port), "etcdserver: server stopped");
   return told;
@@ -113,7 +103,7 @@ std::string ToldAtStop(Port& port, const pb::WatchRequest& creation,
 TEST(EtcdWatchEnding, AWatchAboveTheFloorGetsTheLastProgressOnlyOnRequest) {
   for (const bool requested : {false, true}) {
     Port port;
-    port.node.resume_forecast.floor = 10;
+    port.node.expected_floor = 10;
     pb::WatchRequest creation = Creation("a");
     creation.mutable_create_request()->set_progress_notify(requested);
     EXPECT_EQ(ToldAtStop(port, creation), requested ? "0@14;" : "");
@@ -123,14 +113,14 @@ TEST(EtcdWatchEnding, AWatchAboveTheFloorGetsTheLastProgressOnlyOnRequest) {
 TEST(EtcdWatchEnding, AWatchWithoutAStartResumesAtTheRevisionOfItsCreation) {
   for (const std::uint64_t start : {0U, 11U}) {
     Port port;
-    port.node.resume_forecast.floor = 11;
+    port.node.expected_floor = 11;
     EXPECT_EQ(ToldAtStop(port, Creation("a", "", start)), start == 0 ? "0@14;" : "");
   }
 }
 
 TEST(EtcdWatchEnding, AnAnsweredProgressRequestReplacesTheLastProgress) {
   Port port;
-  port.node.resume_forecast.floor = 12;
+  port.node.expected_floor = 12;
   port.Send(Creation("a"));
   port.Told();
   port.source->Put({"other"});
@@ -139,33 +129,16 @@ TEST(EtcdWatchEnding, AnAnsweredProgressRequestReplacesTheLastProgress) {
   EXPECT_EQ(ToldAtStop(port, Creation("b")), "");
 }
 
-TEST(EtcdWatchEnding, AQuietWatchGetsTheLastProgressOnlyIfItCouldNotResume) {
-  const auto told = [](watch::OthersAnswer others, std::uint64_t requested_floor) {
+TEST(EtcdWatchEnding, AWatchBelowTheExpectedOrTheRequestedFloorGetsTheLastProgress) {
+  const auto told = [](std::uint64_t expected_floor, std::uint64_t requested_floor) {
     Port port;
-    port.node.resume_forecast = {14, [](const Range&, std::uint64_t) { return true; }};
+    port.node.expected_floor = expected_floor;
     port.node.requested_floor = [requested_floor] { return requested_floor; };
-    return ToldAtStop(port, Creation("a"), others);
+    return ToldAtStop(port, Creation("a"));
   };
-  EXPECT_EQ(told({.unchanged_through = 14}, 10), "");
-  EXPECT_EQ(told({.alone = true}, 10), "");
-  EXPECT_EQ(told({}, 10), "0@14;");
-  EXPECT_EQ(told({.unchanged_through = 14}, 11), "0@14;");
-}
-
-TEST(EtcdWatchEnding, StreamsShareTheInquiryAboutTheirOldestPosition) {
-  const Port port;
-  watch::Hub hub(port.source, std::make_shared<KeySpace>("p/"), port.pool);
-  int confirmed = 0;
-  for (const std::uint64_t after : {9U, 8U, 6U, 7U}) {
-    hub.CheckOthers({.after = after}, [&](bool can_resume) { confirmed += can_resume ? 1 : 0; });
-  }
-  for (const std::uint64_t after : {9U, 6U}) {
-    const auto inquiries = std::exchange(port.source->inquiries, {});
-    ASSERT_EQ(inquiries.size(), 1);
-    EXPECT_EQ(inquiries[0].first.after, after);
-    inquiries[0].second({.unchanged_through = 10});
-  }
-  EXPECT_EQ(confirmed, 4);
+  EXPECT_EQ(told(10, 10), "");
+  EXPECT_EQ(told(11, 10), "0@14;");
+  EXPECT_EQ(told(10, 11), "0@14;");
 }
 
 TEST(EtcdWatchEnding, TheLastProgressDoesNotPassUnsentEvents) {

@@ -1,4 +1,4 @@
-#include "src/server/etcd/forecast_resumes.h"
+#include "src/server/etcd/forecast_floor.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -7,7 +7,6 @@
 
 #include "storage/state/history/history_rows.h"
 #include "storage/state/stored_record.h"
-#include "storage/state/watch/change_log.h"
 
 namespace quorate::server {
 namespace {
@@ -44,19 +43,13 @@ raft::Index ForecastFloorBySize(const storage::HistoryStatus& status, raft::Inde
 
 }  // namespace
 
-etcd_api::ResumeForecast ForecastResumes(const storage::StateMachine& state) {
+std::optional<raft::Index> ForecastFloor(const storage::StateMachine& state) {
   const std::unique_ptr<const storage::StateView> view = state.View();
-  const raft::Index applied = view->at().index;
   const storage::Result<storage::HistoryState> history = storage::ReadHistoryState(*view);
-  if (!history) return {};
+  if (!history) return std::nullopt;
   const auto by_age = ForecastFloorByAge(*view, *history, state.sessions().clock_us);
-  if (!by_age) return {};
-  // A restart keeps few exact changes. Later writes displace those too, and merge the summary.
-  const storage::ChangeSummary summary = state.changes().Summarize(applied).Coarsened();
-  return {.floor = std::max(*by_age, ForecastFloorBySize(history->status, applied)),
-          .is_unchanged = [summary](const Range& range, std::uint64_t after) {
-            return !summary.MayHaveChanged(range.first, range.last, after);
-          }};
+  if (!by_age) return std::nullopt;
+  return std::max(*by_age, ForecastFloorBySize(history->status, view->at().index));
 }
 
 }  // namespace quorate::server
