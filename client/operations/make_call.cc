@@ -121,6 +121,7 @@ CallPtr NewScan(const Range& range, Cursor cursor, const ScanOptions& o) {
                                         .page_items = o.page_items,
                                         .count_only = o.count_only,
                                         .keys_only = o.keys_only,
+                                        .descending = o.descending,
                                         .limit = o.limit,
                                         .single_page = o.single_page,
                                         .separator = o.separator,
