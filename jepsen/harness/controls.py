@@ -50,6 +50,7 @@ RECIPES = {
                       "by": ["answered", "served"]},
     "lost-wake-up": {"workload": "everyday", "nemeses": "none", "simulated": True, "seeds": crowds_http_port, "by": ["served"]},
     "ignored-token": {"workload": "etcd-register", "nemeses": "isolate-leader,slow", "read": "session", "by": ["session"]},
+    "shared-read-floor": {"workload": "register", "nemeses": "isolate-gradually", "by": ["eventual-service"]},
     "reads-before-replay": {"workload": "register", "nemeses": "kill-one,kill-all", "read": "eventual", "by": ["eventual"]},
     "partial-transaction": {"workload": "bank", "nemeses": "none", "by": ["bank"]},
     "disk-stays-full": {"workload": "register", "nemeses": "disk-full", "simulated": True, "by": ["service"]},

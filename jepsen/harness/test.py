@@ -22,6 +22,7 @@ from harness.database import DatabaseCluster
 from harness.database_driver import DatabaseDriver
 from harness.driver import Driver
 from harness.etcd.driver import EtcdDriver
+from harness.eventual import prober as eventual_prober
 from harness.health import prober
 from harness.proof import rejections, run as proofs
 from harness.recording import Recording, Sampler, Stalls
@@ -249,6 +250,7 @@ def _watch(plan, cluster, events, recording, tell, features, proof):
     runner = nemesis.Runner(cluster, events, recording.emit, recording.now_us, lambda text: tell(f"      {text}"))
     progress.runner = runner
     health = prober.Prober(cluster, recording) if plan.probes_health else None
+    eventual = eventual_prober.Prober(plan, cluster, recording) if eventual_prober.applies(plan) else None
     code = None
     try:
         driver.wait_ready()
@@ -258,7 +260,8 @@ def _watch(plan, cluster, events, recording, tell, features, proof):
             recording.emit({"links": cluster.network.links(), "at": 0})
         with undisturbed() as interrupts, Stalls(cluster.directory) as stalls, (RemoteSampler if plan.endpoints else Sampler)(cluster, recording):
             try:
-                with health or contextlib.nullcontext(), crashes.recorded([] if plan.endpoints else cluster.all_nodes, recording), runner:  # heals on the way out
+                with (health or contextlib.nullcontext(), eventual or contextlib.nullcontext(),
+                      crashes.recorded([] if plan.endpoints else cluster.all_nodes, recording), runner):  # heals on the way out
                     _wait(driver, plan, interrupts, features.is_finished if plan.kind.ends_test else lambda: runner.ends_test)
             finally:
                 code = driver.finish(3 * plan.timeout)
@@ -269,8 +272,11 @@ def _watch(plan, cluster, events, recording, tell, features, proof):
     more = [plan.afterwards(cluster, recording)] if plan.afterwards and code == 0 and not plan.interrupted else []
     for number, stall in enumerate(() if plan.endpoints else stalls.faults(recording.origin_us), len(events) + 1):
         recording.emit({"fault": "machine-stalled", "id": number, "nodes": sorted(cluster.nodes), **stall})
+    stalled = [(stall["at"], stall["until"]) for stall in stalls.faults(recording.origin_us)]
     if health:
-        more.append(health.conclude([(stall["at"], stall["until"]) for stall in stalls.faults(recording.origin_us)]))
+        more.append(health.conclude(stalled))
+    if eventual:
+        more.append(eventual.conclude(runner.faults, stalled))
     if plan.etcd:
         more += driver.rows()
     if plan.kind.restarts_nodes:

@@ -154,7 +154,7 @@ def _load():
 
 
 GROUPS = {
-    "partitions": ("isolate-leader", "halves", "majorities-ring", "bridge", "star", "one-way", "swizzle"),
+    "partitions": ("isolate-leader", "isolate-gradually", "halves", "majorities-ring", "bridge", "star", "one-way", "swizzle"),
     "links": ("flaky", "slow", "lossy", "resets", "blackhole-leader"),
     "transfers": ("narrow", "mtu", "silence"),
     "infrastructure": ("dns-outage", "block-client-ports"),

@@ -37,6 +37,26 @@ class BlackholeLeader(IsolateLeader):
     condition = Condition("blackhole")
 
 
+class IsolateGradually(_Partition):
+    name = "isolate-gradually"
+    help = "a follower loses its link to the leader and falls behind, and then loses its other links"
+    hold = (6.0, 8.0)
+
+    def begin(self):
+        leader = self.leader().id
+        self.node = self.random.choice([node for node in self.cluster.nodes if node != leader])
+        self.others = [node for node in self.cluster.nodes if node != self.node]
+        self.condition = Condition(self.random.choice([kind for kind in ("cut", "blackhole") if kind in self.network.kinds]))
+        self.network.partition([self.node], [leader], condition=self.condition)
+        self.pauses = iter([self.seconds / 4])
+        return Fault([self.node], f"node {self.node} cut from node {leader}, and later from {text(self.others)}")
+
+    def step(self):
+        if (pause := next(self.pauses, None)) is None:
+            self.network.partition([self.node], self.others, condition=self.condition)
+        return pause
+
+
 class Halves(_Partition):
     name = "halves"
     help = "the cluster splits into a random majority and minority, or evenly if its number of voters is even"

@@ -123,6 +123,7 @@ CAUSES = {
     "errors-without-fault": "Operations failed while no fault was active",
     "availability": "The cluster was unavailable despite a healthy majority",
     "sick-follower": "Calls failed although only one follower had a fault",
+    "eventual-service": "Eventual reads failed at a node that was running and had caught up",
     "read-back": "The final reads were not served",
 }
 RANKS = {cause: rank for rank, cause in enumerate(CAUSES)}

@@ -35,6 +35,7 @@ EXPECTED = {
     "dropped-reply": ("answered", "served"),
     "lost-wake-up": ("served", "answered"),  # an executed write may wait for the memory of its result
     "ignored-token": ("read-your-writes", "monotonic-reads", "session"),
+    "shared-read-floor": ("eventual-service",),
     "reads-before-replay": ("eventual",),
     "partial-transaction": ("bank",),
     "disk-stays-full": ("no-write",),

@@ -163,6 +163,12 @@ OTHERS = (
         "Errors are rare while one follower's fault is the only one",
     ),
     Property(
+        "Eventual reads during partitions",
+        "eventual-service",
+        "reads",
+        "A running node that has caught up serves eventual reads on every port",
+    ),
+    Property(
         "Service after the last fault",
         "service",
         "calls",

@@ -1,6 +1,6 @@
 # `quorated-controls`: the server with the known bugs of raft/injected_bugs.h, for `jepsen/run controls` only. The objects of
 # the simulator stand before the server's libraries, so that the linker has no need of the same parts from those.
-add_executable(quorated-controls main.cc handshake_bug.cc linked_bugs.cc memory_bugs.cc snapshot_bug.cc)
+add_executable(quorated-controls main.cc handshake_bug.cc linked_bugs.cc memory_bugs.cc read_floor_bug.cc snapshot_bug.cc)
 # The linker prefers these builds to the libraries'. The first is the only file of the database with an injected bug. The second must
 # remain an object of its own, because memory_bugs.cc wraps one of its calls.
 set(own_objects ${PROJECT_SOURCE_DIR}/storage/state/db/state_reader.cc ${PROJECT_SOURCE_DIR}/src/memory/acquire.cc)

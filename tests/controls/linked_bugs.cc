@@ -54,6 +54,7 @@ Result<Level> WrappedParseLevel(std::string_view text) {
   QUORATE_INJECTED_BUG(kIgnoredToken) {
     if (level) level->token.reset();
   }
+  if (level) ApplyReadFloor(*level);
   return level;
 }
 

@@ -2,6 +2,18 @@
 // raft/injected_bugs.h.
 #pragma once
 
+#include "quorate/level.h"
+#include "src/http_api/message/message.h"
+
+namespace quorate {
+
+void InjectSharedReadFloor();
+// The two halves of that bug. They do nothing unless it is injected.
+HttpReplyCallback RaiseReadFloor(const HttpRequest& request, HttpReplyCallback respond);
+void ApplyReadFloor(Level& level);
+
+}  // namespace quorate
+
 namespace quorate::storage {
 
 // Call these before the server starts.

@@ -110,6 +110,9 @@ constexpr std::array kControls = {
     Named{"snapshot-keeps-old-members", InjectedBug::kNone,
           "a node that catches up by snapshot keeps its old list of members",
           quorate::raft::InjectSnapshotKeepsOldMembers},
+    Named{"shared-read-floor", InjectedBug::kNone,
+          "eventual reads of the HTTP and etcd ports wait for the state that other callers have read",
+          quorate::InjectSharedReadFloor},
     Named{"dropped-reply", InjectedBug::kNone, "a large HTTP reply is cut off while memory is scarce", quorate::memory::InjectDroppedReply},
     Named{"lost-wake-up", InjectedBug::kNone, "a release of memory does not wake the requests that wait for it", quorate::memory::InjectLostWakeUp},
 };

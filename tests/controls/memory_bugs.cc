@@ -41,6 +41,7 @@ Handle RealEtcdHandle asm("__real_" QUORATE_ETCD_HANDLE);
 Handle WrappedEtcdHandle asm("__wrap_" QUORATE_ETCD_HANDLE);
 
 void WrappedHttpHandle(void* api, const HttpRequest& request, HttpReplyCallback respond) {
+  respond = RaiseReadFloor(request, std::move(respond));
   RealHttpHandle(api, request, DropWhileScarce(request, std::move(respond)));
 }
 

@@ -5,7 +5,7 @@ import json
 import unittest
 from pathlib import Path
 
-from harness import VALID
+from harness import INVALID, VALID
 from simulation_support import SimulationTest
 
 BACKENDS = ("virtual", "proxy")
@@ -89,6 +89,19 @@ class Nemeses(SimulationTest):
             one for one in samples if one["probe"][0] == "/" and one["at"] < 3e6 and one["until"] - one["at"] > 1.1e6
         ]
         self.assertEqual({one["result"] for one in slow} - {"silent"}, {"unready"})
+
+    def test_eventual_reads_are_judged_on_every_port_of_a_node_that_lagged_and_is_cut_off(self):
+        words = (
+            "test --simulate -w etcd-register --faults isolate-gradually@1-7 --time 8 --rate 20 --clients 5 --seed 1"
+        )
+        for control, verdict, failing in (
+            ("", VALID, set()),
+            ("--control shared-read-floor", INVALID, {"HTTP", "etcd"}),
+        ):
+            out, _ = self.harness(f"{words} {control}", verdict)
+            reads = list(map(json.loads, (out / "eventual.jsonl").read_text().splitlines()))
+            self.assertEqual({one["port"] for one in reads}, {"client", "HTTP", "etcd"})
+            self.assertEqual({one["port"] for one in reads if one["error"]}, failing)
 
     def test_clients_recover_when_all_connections_go_silent(self):
         # With this seed, workers neither share clients nor give up early. Either could fail a read of a healthy node.

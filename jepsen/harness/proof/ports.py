@@ -9,10 +9,10 @@ from typing import Any
 import wire
 from cluster import Cluster, Node
 from etcd_client import GrpcClient, Message
+from harness.all_features.caller import tls_context
 from harness.proof.attempts import Failure
 
 DEADLINE = 3  # seconds for one attempt, which is enough for an election
-SOCKET_TIMEOUT = DEADLINE + 1  # lets the node report that the deadline has passed
 BOUND_MS = 200
 BOUNDED = f"bounded:{BOUND_MS}ms"
 SESSION, AS_OF = "session", "as-of"  # These levels use the position of the port's latest reply.
@@ -23,8 +23,9 @@ class Port:
     name = ""
     position = ""  # of the latest reply, from which a watch can start
 
-    def __init__(self, node: Node) -> None:
-        self.node = node
+    def __init__(self, node: Node, deadline: int = DEADLINE) -> None:
+        self.node, self.deadline = node, deadline
+        self._timeout = deadline + 1  # of the socket, so that the node can report that the deadline has passed
         self._connection: Any = None
 
     def __str__(self) -> str:
@@ -45,8 +46,8 @@ class Port:
 class NativePort(Port):
     name = "client"
 
-    def __init__(self, node: Node, cluster: Cluster) -> None:
-        super().__init__(node)
+    def __init__(self, node: Node, cluster: Cluster, deadline: int = DEADLINE) -> None:
+        super().__init__(node, deadline)
         self._cluster, self._token = cluster, wire.Token()
 
     def put(self, key: str, value: str) -> None:
@@ -54,12 +55,12 @@ class NativePort(Port):
 
     def write(self, command: bytes) -> wire.Reply:
         """A follower must name a leader that accepts the write."""
-        reply = self._connect().write(command, 1000 * DEADLINE)
+        reply = self._connect().write(command, 1000 * self.deadline)
         if reply.code != wire.Code.NOT_LEADER or reply.leader_hint not in self._cluster.nodes:
             return self._checked(reply, self.node)
         leader = self._cluster[reply.leader_hint]
-        with wire.Connection(leader.address, SOCKET_TIMEOUT, tls=leader.tls) as connection:
-            return self._checked(connection.write(command, 1000 * DEADLINE), leader)
+        with wire.Connection(leader.address, self._timeout, tls=leader.tls) as connection:
+            return self._checked(connection.write(command, 1000 * self.deadline), leader)
 
     def get(self, key: str, level: str) -> str | None:
         freshness = {
@@ -70,11 +71,11 @@ class NativePort(Port):
             "eventual": wire.EVENTUAL,
             AS_OF: wire.as_of(self._token.index),
         }[level]
-        reply = self._checked(self._connect().get(key.encode(), freshness, 1000 * DEADLINE), self.node)
+        reply = self._checked(self._connect().get(key.encode(), freshness, 1000 * self.deadline), self.node)
         return str(reply.value.decode()) if reply.found else None
 
     def _connect(self) -> Any:
-        self._connection = self._connection or wire.Connection(self.node.address, SOCKET_TIMEOUT, tls=self.node.tls)
+        self._connection = self._connection or wire.Connection(self.node.address, self._timeout, tls=self.node.tls)
         return self._connection
 
     def _checked(self, reply: wire.Reply, node: Node) -> wire.Reply:
@@ -100,8 +101,8 @@ class HttpPort(Port):
         return [json.loads(line).get("key") for line in lines.splitlines()]
 
     def _request(self, method: str, path: str, parameters: dict[str, str], body: str | None = None) -> str | None:
-        self._connection = self._connection or self.node.connection(SOCKET_TIMEOUT)
-        query = urllib.parse.urlencode(parameters | {"deadline": f"{DEADLINE}s"})
+        self._connection = self._connection or self.node.connection(self._timeout)
+        query = urllib.parse.urlencode(parameters | {"deadline": f"{self.deadline}s"})
         self._connection.request(method, f"/v1/keys{path}?{query}", body)
         response: http.client.HTTPResponse = self._connection.getresponse()
         text = response.read().decode()
@@ -116,8 +117,8 @@ class EtcdPort(Port):
 
     name = "etcd"
 
-    def __init__(self, node: Node, history_prefix: str, tls: ssl.SSLContext | None) -> None:
-        super().__init__(node)
+    def __init__(self, node: Node, history_prefix: str, tls: ssl.SSLContext | None, deadline: int = DEADLINE) -> None:
+        super().__init__(node, deadline)
         self._history_prefix, self._tls = history_prefix, tls
         self._token = ""
 
@@ -139,8 +140,17 @@ class EtcdPort(Port):
         return str(reply.kvs[0].value.decode()) if reply.kvs else None
 
     def call(self, method: str, metadata: dict[str, str] | None = None, **fields: Any) -> Message:
-        self._connection = self._connection or GrpcClient(self.node.etcd_address, self._tls, SOCKET_TIMEOUT)
+        self._connection = self._connection or GrpcClient(self.node.etcd_address, self._tls, self._timeout)
         stream = self._connection.start(method, metadata, **fields)
         reply: Message = stream.result()
         self._token, self.position = stream.metadata.get("quorate-token", self._token), str(reply.header.revision)
         return reply
+
+
+def etcd_tls(cluster: Cluster, secure: bool) -> ssl.SSLContext | None:
+    """The operator's context for an EtcdPort."""
+    if not secure:
+        return None
+    tls = tls_context(cluster.directory / "certs", "operator")
+    tls.set_alpn_protocols(["h2"])
+    return tls

@@ -11,11 +11,10 @@ from typing import Any
 import nemesis
 from cluster import Cluster, Node
 from harness import outcome
-from harness.all_features.caller import tls_context
 from harness.plan import Plan
 from harness.proof import demands
 from harness.proof.attempts import Attempts, NO_WRITE, Unmet
-from harness.proof.ports import EtcdPort, HttpPort, NativePort, Port
+from harness.proof.ports import EtcdPort, HttpPort, NativePort, Port, etcd_tls
 from harness.proof.watches import EtcdWatch, EventStream, LibraryWatch, Watch
 
 Json = dict[str, Any]
@@ -134,9 +133,7 @@ class Proof(contextlib.ExitStack):
         nodes = [node for node in self._cluster if node.etcd_port]
         if self._history is None or not nodes:
             return []
-        tls = tls_context(self._cluster.directory / "certs", "operator") if self._plan.secure else None
-        if tls:
-            tls.set_alpn_protocols(["h2"])
+        tls = etcd_tls(self._cluster, self._plan.secure)
         return [self.enter_context(contextlib.closing(EtcdPort(node, self._history, tls))) for node in nodes]
 
 

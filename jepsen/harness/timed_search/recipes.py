@@ -64,6 +64,8 @@ RECIPES = (
     # The library at nodes that lag, and through outages that outlast its retries.
     Recipe("library", "apply-pauses slow isolate-leader kill-leader", nodes=3),
     Recipe("library", "cut-clients kill-all", nodes=3, hold=5, time=32),
+    # Eventual reads at a node that has fallen behind the others, and then loses them.
+    Recipe("etcd-register register", "isolate-gradually"),
     # The etcd port.
     Recipe("etcd-watch", "isolate-leader kill-one"),
     Recipe("etcd-lease", "isolate-leader kill-leader"),

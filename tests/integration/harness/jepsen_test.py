@@ -67,6 +67,7 @@ class Jepsen(unittest.TestCase):
         self.assertTrue(any(line.get("fault") == "isolate-leader" for line in lines))
         self.assertTrue(any("cut" in str(line.get("links")) for line in lines))
         self.assertTrue(any("sample" in line for line in lines) and any("end" in line for line in lines))
+        self.assertRegex(said, r"Eventual reads during partitions +holds")
         self.assertRegex(said, r"Accurate health checks +holds")
         self.assertRegex((self.out / "health.jsonl").read_text(), '"result":"written"')
         self.assertEqual(started_in(self.out.parent), [])

@@ -92,6 +92,14 @@ class EveryNemesis(unittest.TestCase):
         self.assertEqual(self.links("blackhole"), {pair for pair in self.network.state() if leader in pair})
         self.other_leader(leader)
 
+    def test_isolate_gradually(self):
+        node = self.begin("isolate-gradually").nodes[0]
+        self.assertGreater(self.nemesis.step(), 0)
+        self.assertEqual([node in pair for pair in self.links() | self.links("blackhole")], [True, True])
+        self.assertIsNone(self.nemesis.step())
+        self.assertEqual(self.links() | self.links("blackhole"), {pair for pair in self.network.state() if node in pair})
+        self.puts_work()
+
     def test_halves(self):
         few = set(self.begin("halves").nodes)
         self.assertEqual(self.links(), {(a, b) for a, b in self.network.state() if (a in few) != (b in few)})

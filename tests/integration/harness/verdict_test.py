@@ -107,6 +107,7 @@ RECORDED = {
     "dropped-reply": ("The executed writes differ", "served: answered:"),
     "lost-wake-up": ("Calls of an ordinary load failed", "served:"),
     "ignored-token": ("Session reads missed", "session: session:monotonic-reads session:read-your-writes"),
+    "shared-read-floor": ("Eventual reads failed", "eventual-service:"),
     "reads-before-replay": ("A node's state went back", "eventual:"),
     "partial-transaction": ("Account balances were inconsistent", "bank:"),
     "disk-stays-full": ("Writes failed although", "service:no-write"),
