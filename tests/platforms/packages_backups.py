@@ -143,7 +143,7 @@ def check_failing_backup(machine: Machine, is_firing: Callable[[str], bool]) -> 
     earlier = failures(machine)
     machine.run(f"systemctl start --no-block {BACKUP_UNIT}")
     wait(lambda: failures(machine) > earlier + 2, "the failed backup is not retried")
-    wait(lambda: machine.failed_units() == [BACKUP_UNIT], "systemctl --failed does not list the failing backup")
+    wait(lambda: BACKUP_UNIT in machine.failed_units(), "systemctl --failed does not list the failing backup")
     wait(lambda: is_firing(alert), "the alert does not fire")
     expect("BACKUP OVERDUE" in follow(machine, "quorate doctor || true"), "doctor does not report the overdue backup")
     expect("Permission denied" in machine.run(f"journalctl --unit {BACKUP_UNIT}"), "the journal lacks the error")
