@@ -48,7 +48,8 @@ void AddLevelOptions(Syntax command, ReadArguments& arguments, ReadLevels levels
                                  : "or eventual";
   command
       .Option("--read", arguments.read,
-              "Set the read level: strong, bounded:200ms, bounded:200ms,lag=10, session:TOKEN, " +
+              "Set the read level: strong, bounded:200ms, bounded:200ms,lag=10, session:TOKEN, "
+              "session:REVISION, " +
                   last_levels + ". Combine bounded and session as bounded:200ms,session:TOKEN")
       .Check([](const std::string& text) { return Complaint(ParseLevel(text)); }, "LEVEL")
       .Environment("QUORATE_READ")
