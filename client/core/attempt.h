@@ -19,7 +19,7 @@ inline RetryFacts::SessionUse SessionUseOf(const Call& call) {
 }
 
 // Inline, because every send needs only a few of the facts.
-inline RetryFacts FactsOf(const Call& call, TimePoint now) {
+[[gnu::always_inline]] inline RetryFacts FactsOf(const Call& call, TimePoint now) {
   return {.kind = call.kind(),
           .session = SessionUseOf(call),
           .pinned = call.pinned(),

@@ -49,8 +49,15 @@ bool IsReplacedLeader(const Node& node, const NodeTable& nodes, TimePoint now) {
 // A write that asks the nodes in turn for the leader holds up all later writes. Any node can tell
 // it, so it does not wait long for a handshake.
 bool IsOnDetour(const Call& call, const NodeTable& nodes) {
-  return call.is_write() && call.was_sent() && !call.pinned() &&
+  return call.is_write() && call.route.asked != 0 && !call.pinned() &&
          call.route.last_node != nodes.leader() && nodes.AnyReady();
+}
+
+// Whether another call has found the leader while this one awaits a handshake.
+bool IsDetourNeedless(const Call& call, const NodeTable& nodes, TimePoint now) {
+  const Node* leader = nodes.leader();
+  return leader != nullptr && leader->ready() && nodes.Usable(*leader, now) &&
+         !call.route.last_node->ready() && IsOnDetour(call, nodes);
 }
 
 bool HasSubstitute(const Node& node, const NodeTable& nodes, TimePoint now) {
@@ -82,9 +89,11 @@ NextAttempt AttemptPlanner::Plan(Call& call, TimePoint now) {
 }
 
 TimePoint AttemptPlanner::OverdueAt(const Call& call, TimePoint now) const {
-  if (call.connecting()) return HandshakeOverdueAt(call);
+  if (call.connecting())
+    return IsDetourNeedless(call, nodes_, now) ? now : HandshakeOverdueAt(call);
   if (call.is_watch()) return WatchOverdueAt(call);
   if (call.continues_scan()) return PageOverdueAt(call);
+  if (call.pinned() || !RetryPolicy::IsSafeToResend(FactsOf(call, now))) return kNever;
   const TimePoint sent = call.attempt().sent_at;
   const auto silence = RetryPolicy::SilenceTimeout(FactsOf(call, sent), nodes_.nodes().size());
   if (!silence) return kNever;

@@ -18,6 +18,7 @@ constexpr std::chrono::milliseconds kDiscoveryPollInterval{4};
 
 // Returns the Node::bit() of each node that the call must not ask again.
 std::uint64_t ExcludedNodes(const Call& call) {
+  if (call.route.asked == 0) return 0;
   return call.once_per_node() ? call.route.asked : call.route.unable;
 }
 
@@ -28,7 +29,8 @@ Node* NodeChooser::Choose(const Call& call, TimePoint now) {
   return nodes_.Choose(call.wants_leader(), call.route.last_node, now, ExcludedNodes(call));
 }
 
-Node* NodeChooser::Preferred(const Call& call, TimePoint now) {
+// Inline, because every call comes through here.
+[[gnu::always_inline]] inline Node* NodeChooser::Preferred(const Call& call, TimePoint now) {
   const std::uint64_t asked = call.route.asked;
   if (!call.wants_leader()) {
     Node* own = selector_.OwnNodeFor(call.read.level, now);

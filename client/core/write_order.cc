@@ -118,7 +118,10 @@ bool WriteOrder::StopAwaitingReply(Lane& lane, Call& call) {
   lane.blocked_since.reset();
   if (lane.unanswered > 0 || lane.unsent.empty()) return true;
   Call& first = *lane.unsent.begin()->second;
-  if (first.write.turn == WriteTurn::kHeld) scheduler_.WakeAt(first, Clock::now());
+  // The reply may have shown the leader, so that a handshake is no longer needed.
+  if (first.write.turn == WriteTurn::kHeld || first.connecting()) {
+    scheduler_.WakeAt(first, Clock::now());
+  }
   return true;
 }
 
@@ -179,9 +182,7 @@ void WriteOrder::RemoveFromLane(Lane& lane, Call& call) {
 }
 
 void WriteOrder::WakeFirst(const Lane& lane, TimePoint now) {
-  if (lane.unsent.empty()) return;
-  Call& first = *lane.unsent.begin()->second;
-  if (!first.connecting()) scheduler_.WakeAt(first, now);
+  if (!lane.unsent.empty()) scheduler_.WakeAt(*lane.unsent.begin()->second, now);
 }
 
 void WriteOrder::WakeHeld(const Lane& lane, bool only_passing, TimePoint now) {
