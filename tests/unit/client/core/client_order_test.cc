@@ -204,6 +204,20 @@ TEST_F(TimedWriteOrder, ASilentFollowerDelaysTheSearchForTheLeaderOnlyBriefly) {
   EXPECT_LT(watch.elapsed(), 150ms);
 }
 
+// The second write looks for the leader while the first one finds it, and is then the oldest.
+TEST_F(TimedWriteOrder, AHeldWriteLeavesASilentFollowerOnceTheLeaderIsKnown) {
+  const FakeNode silent({.id = 2, .answer_hello = false}, nullptr);
+  FakeNode leader({.leader = MakeHint(1, ""), .members = {MakeHint(2, silent.address())}},
+                  Rejecting(wire::NO_LEADER));
+  Client client(At({leader.address()}).Timeout(60s));
+  Submit(client, 3, 10ms);
+  leader.SetScript(Executing());
+  puts_.front().wait();
+  const Stopwatch watch;
+  ExpectAllInOrder();
+  EXPECT_LT(watch.elapsed(), 20ms);
+}
+
 TEST_F(TimedWriteOrder, DeletesAndKeepAlivesPassPutsThatAFullDatabaseRejects) {
   const auto is_put = [](const FakeRequest& request) { return request.command().has_put(); };
   first_.SetScript(RejectingIf(is_put, wire::DISK_FULL));
