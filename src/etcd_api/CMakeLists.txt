@@ -16,7 +16,7 @@ target_link_libraries(quorate_etcd_proto PUBLIC protobuf::libprotobuf-lite)
 quorate_list_proto_fields("${ETCD_PROTOS}" ${QUORATE_GENERATED}/src/etcd_api/proto/schema.inc)
 
 # The routes and the conversion of the JSON API, which `quorate test` uses without the rest of the port.
-quorate_library(quorate_etcd_json gateway/json_reader.cc gateway/json_writer.cc gateway/routes.cc gateway/schema.cc)
+quorate_library(quorate_etcd_json json/json_reader.cc json/json_writer.cc json/routes.cc json/schema.cc)
 target_link_libraries(quorate_etcd_json PRIVATE quorate_etcd_proto quorate_format nlohmann_json::nlohmann_json)
 
 quorate_library(quorate_etcd_api
@@ -26,7 +26,7 @@ quorate_library(quorate_etcd_api
   cluster/maintenance.cc cluster/member_list.cc cluster/service.cc
   concurrency/contender.cc concurrency/observe.cc concurrency/queue.cc concurrency/service.cc
   concurrency/waiting_call.cc
-  gateway/error_reply.cc gateway/gateway.cc gateway/json_call.cc
+  json/error_reply.cc json/json_call.cc json/serve_json.cc
   kv/compaction.cc kv/comparison.cc kv/count_cache.cc kv/key_read.cc kv/list_memory.cc
   kv/page_queue.cc kv/prefetched_keys.cc kv/query.cc kv/range_stream.cc kv/read_level.cc kv/read_state.cc kv/reads.cc
   kv/responses.cc kv/selection.cc kv/service.cc kv/validation.cc kv/view.cc kv/write_errors.cc
@@ -38,5 +38,5 @@ quorate_library(quorate_etcd_api
   watch/change_window.cc watch/delivery.cc watch/feed.cc watch/hub.cc watch/invalid_token.cc watch/native_source.cc watch/registry.cc
   watch/fetcher.cc watch/other_members.cc watch/page_memory.cc watch/responder.cc watch/service.cc watch/staleness.cc watch/stream.cc
   HEADERS <quorate/client.h> <src/etcd_api/proto/etcd.pb.h>)
-target_link_libraries(quorate_etcd_api PUBLIC quorate_sorter quorate_etcd_access quorate_etcd_json quorate_etcd_proto quorate_http_api
+target_link_libraries(quorate_etcd_api PUBLIC quorate_sorter quorate_etcd_access quorate_etcd_json quorate_etcd_proto quorate_gateway
                       PRIVATE quorate_etcd_stored quorate_proto quorate_tls)

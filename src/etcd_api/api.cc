@@ -5,10 +5,10 @@
 
 #include "src/etcd_api/call_plan.h"
 #include "src/etcd_api/dispatcher.h"
-#include "src/etcd_api/gateway/gateway.h"
-#include "src/etcd_api/gateway/routes.h"
+#include "src/etcd_api/json/routes.h"
+#include "src/etcd_api/json/serve_json.h"
 #include "src/etcd_api/scrapes.h"
-#include "src/http_api/message/replies.h"
+#include "src/gateway/message/replies.h"
 
 namespace quorate {
 namespace etcd_api {
@@ -24,17 +24,17 @@ HttpReply RejectionReply(unsigned http_status, Code code, const char* text) {
   json["error"] = status.message;
   json["code"] = static_cast<int>(code);
   json["message"] = status.message;
-  return http_api::JsonReply(json, http_status);
+  return gateway::JsonReply(json, http_status);
 }
 
 Validation<const char*> ValidateJsonCaller(const HttpRequest& request,
-                                           const http_api::AccessRules& rules) {
-  if (!http_api::IsAllowedAddress(request.remote_address, rules)) {
+                                           const gateway::AccessRules& rules) {
+  if (!gateway::IsAllowedAddress(request.remote_address, rules)) {
     return tl::make_unexpected(kOnlyLocalCallers);
   }
   if (Probes::Owns(request.path()) || request.path() == "/metrics") return {};
-  if (auto valid = http_api::ValidateHostHeader(request, rules); !valid) return valid;
-  if (http_api::IsCrossOrigin(request)) {
+  if (auto valid = gateway::ValidateHostHeader(request, rules); !valid) return valid;
+  if (gateway::IsCrossOrigin(request)) {
     return tl::make_unexpected("cross-origin requests are not allowed");
   }
   return {};
@@ -43,7 +43,7 @@ Validation<const char*> ValidateJsonCaller(const HttpRequest& request,
 }  // namespace
 }  // namespace etcd_api
 
-EtcdApi::EtcdApi(const etcd_api::Node& node, http_api::AccessRules access_rules,
+EtcdApi::EtcdApi(const etcd_api::Node& node, gateway::AccessRules access_rules,
                  std::size_t max_clients, etcd_api::CallCounters& counters)
     : node_(node),
       access_rules_(std::move(access_rules)),
@@ -56,7 +56,7 @@ EtcdApi::~EtcdApi() = default;
 // The host is not checked. A browser cannot make a gRPC call, and etcd's clients put names such as
 // "etcd-endpoints" into :authority.
 void EtcdApi::Start(const std::shared_ptr<etcd_api::Call>& call) {
-  if (http_api::IsAllowedAddress(call->request().remote_address, access_rules_)) {
+  if (gateway::IsAllowedAddress(call->request().remote_address, access_rules_)) {
     return dispatcher_->Start(call);
   }
   dispatcher_->Reject(
@@ -76,7 +76,7 @@ bool EtcdApi::IsLongRunning(const HttpRequest& request) {
 
 bool EtcdApi::IsUrgent(const HttpRequest& request) {
   const std::string_view path = request.path();
-  const etcd_api::gateway::Route* route = etcd_api::gateway::FindRoute(path);
+  const etcd_api::json::Route* route = etcd_api::json::FindRoute(path);
   return etcd_api::Probes::Owns(path) ||
          etcd_api::IsUrgentMethod(route != nullptr ? route->method : path);
 }
@@ -86,7 +86,7 @@ void EtcdApi::DrainWatches() {
 }
 
 bool EtcdApi::IsWatch(const HttpRequest& request) {
-  const etcd_api::gateway::Route* route = etcd_api::gateway::FindRoute(request.path());
+  const etcd_api::json::Route* route = etcd_api::json::FindRoute(request.path());
   return (route != nullptr ? route->method : request.path()) == "/etcdserverpb.Watch/Watch";
 }
 
@@ -96,14 +96,13 @@ void EtcdApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
     return dispatcher_->probes().Serve(request, std::move(respond));
   }
   if (request.path() == "/metrics") return scrapes_->Serve(request, std::move(respond));
-  if (!etcd_api::IsGatewayPath(request.path())) {
+  if (!etcd_api::IsJsonPath(request.path())) {
     return respond(etcd_api::RejectionReply(
         404, etcd_api::Code::kNotFound,
         "unknown path. This port serves /v3/, /version, /health and /metrics"));
   }
   // A long-running request may be abandoned, and is then no longer valid.
-  const bool takes_turn =
-      request.body.size() > http_api::kMaxSmallWeight && !IsLongRunning(request);
+  const bool takes_turn = request.body.size() > gateway::kMaxSmallWeight && !IsLongRunning(request);
   if (!takes_turn) return ServeJson(request, std::move(respond));
   const auto has_left = std::make_shared<bool>(false);
   request.on_abandoned = [has_left] { *has_left = true; };

@@ -21,8 +21,8 @@
 #include "src/etcd_api/rpc/call.h"
 #include "src/etcd_api/rpc/call_counters.h"
 #include "src/etcd_api/rpc/node.h"
-#include "src/http_api/access_rules.h"
-#include "src/http_api/message/message.h"
+#include "src/gateway/access/access_rules.h"
+#include "src/gateway/message/message.h"
 
 namespace quorate {
 namespace etcd_api {
@@ -36,7 +36,7 @@ class EtcdApi {
  public:
   // `node` and `counters` must outlive the loop's handlers. `max_clients` limits the users for
   // which connections to the cluster stay open.
-  EtcdApi(const etcd_api::Node& node, http_api::AccessRules access_rules, std::size_t max_clients,
+  EtcdApi(const etcd_api::Node& node, gateway::AccessRules access_rules, std::size_t max_clients,
           etcd_api::CallCounters& counters);
   ~EtcdApi();
 
@@ -63,7 +63,7 @@ class EtcdApi {
   void ServeJson(const HttpRequest& request, HttpReplyCallback respond);
 
   const etcd_api::Node& node_;
-  const http_api::AccessRules access_rules_;
+  const gateway::AccessRules access_rules_;
   const std::unique_ptr<etcd_api::Dispatcher> dispatcher_;
   const std::unique_ptr<etcd_api::Scrapes> scrapes_;
 };

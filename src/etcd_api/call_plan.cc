@@ -12,7 +12,7 @@
 namespace quorate::etcd_api {
 namespace {
 
-using http_api::Lane;
+using gateway::Lane;
 
 // The weight and the memory of one comparison or operation.
 constexpr std::size_t kTxnPartBytes = 512;
@@ -134,14 +134,14 @@ bool MayBeLocal(const RequestShape& shape, const NeedsQuorum& needs_quorum) {
 
 Lane LaneOf(const RequestShape& shape, std::size_t weight, bool may_be_local) {
   if (shape.has_range && !shape.writes) return Lane::kList;
-  if (weight > http_api::kMaxSmallWeight) return Lane::kBulk;
+  if (weight > gateway::kMaxSmallWeight) return Lane::kBulk;
   if (!shape.has_range && !shape.returns_values) return Lane::kSmall;
   if (shape.writes) return Lane::kUpdate;
   return may_be_local && shape.parts == 0 ? Lane::kLocal : Lane::kLookup;
 }
 
-http_api::CallPlan CallPlanOf(std::string_view method, const RequestShape& shape,
-                              std::size_t request_bytes, bool may_be_local) {
+gateway::CallPlan CallPlanOf(std::string_view method, const RequestShape& shape,
+                             std::size_t request_bytes, bool may_be_local) {
   if (IsUrgentMethod(method)) return {};
   const std::size_t weight = request_bytes + shape.parts * kTxnPartBytes;
   const Lane lane = LaneOf(shape, weight, may_be_local);
@@ -163,16 +163,16 @@ bool IsUrgentMethod(std::string_view method) {
          (method.starts_with("/etcdserverpb.Auth/") && !IsPolicyMethod(method));
 }
 
-tl::expected<http_api::CallPlan, Status> PlanRequest(std::string_view method,
-                                                     std::string_view request,
-                                                     const NeedsQuorum& needs_quorum) {
+tl::expected<gateway::CallPlan, Status> PlanRequest(std::string_view method,
+                                                    std::string_view request,
+                                                    const NeedsQuorum& needs_quorum) {
   const auto parts = CountParts(NameWithoutService(method), request);
   if (!parts) return tl::make_unexpected(parts.error());
   RequestShape shape = ShapeOf(method, request);
   shape.parts = *parts;
   const std::size_t copies =
-      request.size() > kFreeRequestBytes ? http_api::kRequestCopies * request.size() : 0;
-  http_api::CallPlan plan =
+      request.size() > kFreeRequestBytes ? gateway::kRequestCopies * request.size() : 0;
+  gateway::CallPlan plan =
       CallPlanOf(method, shape, request.size(), MayBeLocal(shape, needs_quorum));
   plan.memory_bytes = copies + shape.parts * kTxnPartBytes;
   return plan;

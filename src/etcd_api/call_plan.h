@@ -7,7 +7,7 @@
 #include <tl/expected.hpp>
 
 #include "src/etcd_api/rpc/status.h"
-#include "src/http_api/sharing/lanes.h"
+#include "src/gateway/sharing/lanes.h"
 
 namespace quorate::etcd_api {
 
@@ -20,8 +20,8 @@ using NeedsQuorum = std::function<bool(std::string_view key, std::string_view ra
 
 // `method` has one request. It fails only as CountParts() does, and the services find all other
 // errors.
-tl::expected<http_api::CallPlan, Status> PlanRequest(std::string_view method,
-                                                     std::string_view request,
-                                                     const NeedsQuorum& needs_quorum = {});
+tl::expected<gateway::CallPlan, Status> PlanRequest(std::string_view method,
+                                                    std::string_view request,
+                                                    const NeedsQuorum& needs_quorum = {});
 
 }  // namespace quorate::etcd_api

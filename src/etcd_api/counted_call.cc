@@ -7,8 +7,8 @@
 namespace quorate::etcd_api {
 namespace {
 
-http_api::CallReport::Outcome OutcomeOfCode(Code code) {
-  using enum http_api::CallReport::Outcome;
+gateway::CallReport::Outcome OutcomeOfCode(Code code) {
+  using enum gateway::CallReport::Outcome;
   if (code == Code::kDeadlineExceeded || code == Code::kCancelled) return kTimedOut;
   return code == Code::kResourceExhausted || code == Code::kUnavailable ? kRejected : kAnswered;
 }
@@ -57,7 +57,7 @@ CountedCall::~CountedCall() {
 }
 
 // A JSON request may have waited before it became a call.
-void CountedCall::ReportTo(http_api::CallInbox* inbox, std::string_view request_id) {
+void CountedCall::ReportTo(gateway::CallInbox* inbox, std::string_view request_id) {
   const Waits& earlier = request().waits;
   timer_.Start(inbox, "etcd", request_id, started_ - earlier.queue - earlier.memory);
   if (!counts_latency_) timer_.MarkOpenEnded();

@@ -9,7 +9,7 @@
 
 #include "src/etcd_api/rpc/call.h"
 #include "src/etcd_api/rpc/call_counters.h"
-#include "src/http_api/sharing/call_timer.h"
+#include "src/gateway/sharing/call_timer.h"
 
 namespace quorate::etcd_api {
 
@@ -21,7 +21,7 @@ class CountedCall final : public Call, public std::enable_shared_from_this<Count
   CountedCall& operator=(const CountedCall&) = delete;
 
   // Reports the call at its end, if it was delayed. `inbox` may be null.
-  void ReportTo(http_api::CallInbox* inbox, std::string_view request_id);
+  void ReportTo(gateway::CallInbox* inbox, std::string_view request_id);
   // Finishes the call, which the service sees as a cancellation.
   void Abort(const Status& status);
 
@@ -53,7 +53,7 @@ class CountedCall final : public Call, public std::enable_shared_from_this<Count
   const Clock::time_point started_ = Clock::now();
   const std::optional<Clock::time_point> deadline_;
   std::weak_ptr<Listener> listener_;
-  http_api::CallTimer timer_;
+  gateway::CallTimer timer_;
   bool counted_ = false;
 };
 

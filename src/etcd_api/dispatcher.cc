@@ -16,7 +16,7 @@
 #include "src/etcd_api/unimplemented.h"
 #include "src/etcd_api/watch/invalid_token.h"
 #include "src/etcd_api/watch/service.h"
-#include "src/http_api/access_rules.h"
+#include "src/gateway/access/access_rules.h"
 
 namespace quorate::etcd_api {
 namespace {
@@ -72,8 +72,8 @@ Dispatcher::Dispatcher(const Node& node, std::size_t max_clients, CallCounters& 
       counters_(counters),
       has_users_(std::move(has_users)),
       pool_limits_{.pools = node.pools, .port = memory::Port::kEtcd, .max_clients = max_clients},
-      clients_(std::make_shared<http_api::ClientPool>(node.loop, PoolOptions(node.client_options),
-                                                      pool_limits_)),
+      clients_(std::make_shared<gateway::ClientPool>(node.loop, PoolOptions(node.client_options),
+                                                     pool_limits_)),
       own_(clients_->Get({}, {})),
       monitor_(node, own_->client, [this] { SweepStreams(); }),
       callers_(node, own_->client),
@@ -148,7 +148,7 @@ bool Dispatcher::DeniesEveryone() const {
 
 bool Dispatcher::AwaitsAccessControl(const SignIn& identity) const {
   return node_.client_options.relies_on_access_control && !*has_users_ &&
-         identity.user == http_api::kAnonymousUser;
+         identity.user == gateway::kAnonymousUser;
 }
 
 void Dispatcher::Identify(const Pending& pending) {
@@ -160,9 +160,9 @@ void Dispatcher::Identify(const Pending& pending) {
   const HttpRequest& request = pending.call->request();
   // While access control is off, a node without TLS ignores passwords.
   const bool ignores_password = node_.client_options.sign_in_without_tls && !*has_users_ &&
-                                http_api::HasBasicAuthorization(request);
+                                gateway::HasBasicAuthorization(request);
   if (callers_.supports_users() && (IgnoresToken(pending.method->name) || ignores_password)) {
-    return StartMethod(pending, http_api::CertificateCredentialsOf(request));
+    return StartMethod(pending, gateway::CertificateCredentialsOf(request));
   }
   if (const auto identity = callers_.Identify(request)) return StartMethod(pending, *identity);
   callers_.Confirm(request, [this, pending](const Callers::Identity& identity) {
@@ -194,7 +194,7 @@ void Dispatcher::StartMethod(const Pending& pending, const Callers::Identity& id
          .keys = exchange->keys,
          .ends_without_leader = exchange->requires_leader && EndsWithoutLeader(method->name)});
   }
-  if (IsWatchingMethod(method->name)) exchange->user = exchange->user->For(http_api::Lane::kWatch);
+  if (IsWatchingMethod(method->name)) exchange->user = exchange->user->For(gateway::Lane::kWatch);
   const bool endless = traits.streams() && traits.open_ended;
   call->SetListener(endless ? method->start(exchange) : StartInTurn(*method, exchange, lanes_));
 }

@@ -18,15 +18,15 @@
 #include "src/etcd_api/probes.h"
 #include "src/etcd_api/rpc/call_counters.h"
 #include "src/etcd_api/rpc/method_table.h"
-#include "src/http_api/client_pool.h"
-#include "src/http_api/message/load.h"
-#include "src/http_api/sharing/lanes.h"
+#include "src/gateway/clients/client_pool.h"
+#include "src/gateway/message/load.h"
+#include "src/gateway/sharing/lanes.h"
 
 namespace quorate::etcd_api {
 
 class Dispatcher {
  public:
-  // `has_users` is as in http_api::AccessRules.
+  // `has_users` is as in gateway::AccessRules.
   Dispatcher(const Node& node, std::size_t max_clients, CallCounters& counters,
              std::shared_ptr<const std::atomic<bool>> has_users);
 
@@ -34,7 +34,7 @@ class Dispatcher {
   void Reject(const std::shared_ptr<Call>& call, const Status& status);
   void DrainWatches() const { drain_watches_(); }
   Probes& probes() { return probes_; }
-  const http_api::Lanes& lanes() const { return lanes_; }
+  const gateway::Lanes& lanes() const { return lanes_; }
 
  private:
   struct Pending {
@@ -64,8 +64,8 @@ class Dispatcher {
   CallCounters& counters_;
   const std::shared_ptr<const std::atomic<bool>> has_users_;
   HttpLoad pool_limits_;
-  const std::shared_ptr<http_api::ClientPool> clients_;
-  const std::shared_ptr<http_api::UserClient> own_;
+  const std::shared_ptr<gateway::ClientPool> clients_;
+  const std::shared_ptr<gateway::UserClient> own_;
   NodeMonitor monitor_;
   Callers callers_;
   Probes probes_;
@@ -73,7 +73,7 @@ class Dispatcher {
   std::function<void()> drain_watches_;
   internal::RequestIdGenerator request_ids_;
   std::vector<Stream> streams_;
-  const http_api::Lanes lanes_;
+  const gateway::Lanes lanes_;
 };
 
 }  // namespace quorate::etcd_api

@@ -11,7 +11,7 @@
 #include "src/etcd_api/auth/callers.h"
 #include "src/etcd_api/health_watch.h"
 #include "src/etcd_api/rpc/version.h"
-#include "src/http_api/message/replies.h"
+#include "src/gateway/message/replies.h"
 
 namespace quorate::etcd_api {
 namespace {
@@ -95,7 +95,7 @@ Validation<Status> ValidateApplying(const Node& node) {
 
 // Scripts compare the whole body, so it has no line break at its end.
 HttpReply ProbeReply(const Json& json, unsigned status) {
-  HttpReply reply = http_api::JsonReply(json, status);
+  HttpReply reply = gateway::JsonReply(json, status);
   reply.body.pop_back();
   return reply;
 }

@@ -9,7 +9,7 @@
 #include "src/etcd_api/node_monitor.h"
 #include "src/etcd_api/rpc/method_table.h"
 #include "src/etcd_api/rpc/node.h"
-#include "src/http_api/message/message.h"
+#include "src/gateway/message/message.h"
 
 namespace quorate::etcd_api {
 

@@ -12,7 +12,7 @@ namespace {
 
 class QueuedCall final : public Call::Listener, public std::enable_shared_from_this<QueuedCall> {
  public:
-  QueuedCall(const Method& method, std::shared_ptr<Exchange> exchange, const http_api::Lanes& lanes)
+  QueuedCall(const Method& method, std::shared_ptr<Exchange> exchange, const gateway::Lanes& lanes)
       : method_(method), exchange_(std::move(exchange)), lanes_(lanes) {}
 
   void OnMessage(std::string_view message) override {
@@ -52,7 +52,7 @@ class QueuedCall final : public Call::Listener, public std::enable_shared_from_t
 
   const Method& method_;
   const std::shared_ptr<Exchange> exchange_;
-  const http_api::Lanes& lanes_;
+  const gateway::Lanes& lanes_;
   bool received_ = false;
   std::string waiting_request_;
   std::shared_ptr<Listener> service_;
@@ -62,7 +62,7 @@ class QueuedCall final : public Call::Listener, public std::enable_shared_from_t
 
 std::shared_ptr<Call::Listener> StartInTurn(const Method& method,
                                             std::shared_ptr<Exchange> exchange,
-                                            const http_api::Lanes& lanes) {
+                                            const gateway::Lanes& lanes) {
   return std::make_shared<QueuedCall>(method, std::move(exchange), lanes);
 }
 

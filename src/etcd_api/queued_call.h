@@ -6,13 +6,13 @@
 #include "src/etcd_api/rpc/call.h"
 #include "src/etcd_api/rpc/exchange.h"
 #include "src/etcd_api/rpc/method_table.h"
-#include "src/http_api/sharing/lanes.h"
+#include "src/gateway/sharing/lanes.h"
 
 namespace quorate::etcd_api {
 
 // Returns the call's listener. `method` and `lanes` must exist as long as requests arrive.
 std::shared_ptr<Call::Listener> StartInTurn(const Method& method,
                                             std::shared_ptr<Exchange> exchange,
-                                            const http_api::Lanes& lanes);
+                                            const gateway::Lanes& lanes);
 
 }  // namespace quorate::etcd_api

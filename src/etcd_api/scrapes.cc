@@ -6,7 +6,7 @@
 #include <string>
 #include <utility>
 
-#include "src/http_api/sharing/document.h"
+#include "src/gateway/sharing/document.h"
 
 namespace quorate::etcd_api {
 namespace {
@@ -24,7 +24,7 @@ HttpReply CopyOfPage(const HttpReply& page) {
 
 }  // namespace
 
-Scrapes::Scrapes(const Node& node, const http_api::Lanes& lanes)
+Scrapes::Scrapes(const Node& node, const gateway::Lanes& lanes)
     : node_(node),
       lanes_(lanes),
       page_(node.loop, kPauseBetweenPages,
@@ -35,8 +35,8 @@ Scrapes::Scrapes(const Node& node, const http_api::Lanes& lanes)
                       .body = *std::move(text)});
               });
             }),
-      replies_(std::make_shared<http_api::CallWindow>(
-          node.loop, http_api::CallWindow::Limits{.total = 1, .per_connection = 1})) {}
+      replies_(std::make_shared<gateway::CallWindow>(
+          node.loop, gateway::CallWindow::Limits{.total = 1, .per_connection = 1})) {}
 
 void Scrapes::Serve(const HttpRequest& request, HttpReplyCallback respond) {
   if (request.method != "GET" && request.method != "HEAD") {
@@ -53,11 +53,11 @@ void Scrapes::Serve(const HttpRequest& request, HttpReplyCallback respond) {
       Enqueue({account, usage}, done);
     });
   };
-  http_api::SendDocument(node_.loop, request, std::move(render), std::move(respond));
+  gateway::SendDocument(node_.loop, request, std::move(render), std::move(respond));
 }
 
 void Scrapes::Enqueue(const Sender& sender, const HttpReplyCallback& respond) {
-  using http_api::CallWindow;
+  using gateway::CallWindow;
   auto start = [this, account = sender.account, usage = sender.usage,
                 respond](std::optional<CallWindow::Turn> turn) {
     Reply({account, usage}, respond);

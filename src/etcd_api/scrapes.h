@@ -4,9 +4,9 @@
 #include <memory>
 
 #include "src/etcd_api/rpc/node.h"
-#include "src/http_api/message/message.h"
-#include "src/http_api/sharing/lanes.h"
-#include "src/http_api/sharing/shared_page.h"
+#include "src/gateway/message/message.h"
+#include "src/gateway/sharing/lanes.h"
+#include "src/gateway/sharing/shared_page.h"
 
 namespace quorate::etcd_api {
 
@@ -14,7 +14,7 @@ namespace quorate::etcd_api {
 // short pause.
 class Scrapes {
  public:
-  Scrapes(const Node& node, const http_api::Lanes& lanes);
+  Scrapes(const Node& node, const gateway::Lanes& lanes);
 
   void Serve(const HttpRequest& request, HttpReplyCallback respond);
 
@@ -23,10 +23,10 @@ class Scrapes {
   void Reply(const Sender& sender, const HttpReplyCallback& respond) const;
 
   const Node& node_;
-  const http_api::Lanes& lanes_;
-  http_api::SharedPage<HttpReply> page_;
+  const gateway::Lanes& lanes_;
+  gateway::SharedPage<HttpReply> page_;
   std::shared_ptr<const HttpReply> latest_;
-  const std::shared_ptr<http_api::CallWindow> replies_;
+  const std::shared_ptr<gateway::CallWindow> replies_;
 };
 
 }  // namespace quorate::etcd_api

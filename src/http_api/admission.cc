@@ -35,30 +35,32 @@ bool IsPlainStrongRead(const Parameters& parameters) {
          parameters.sla.empty() && parameters.node == 0;
 }
 
-CallPlan PlanOf(const Route& route, const Exchange& exchange) {
+gateway::CallPlan PlanOf(const Route& route, const Exchange& exchange) {
   const std::size_t bytes = exchange.request.body.size() + exchange.request.target.size();
   const RouteHandler handler = route.handler;
   if (handler == Watch || handler == KeepLease) return {};
-  if (handler == GetMembers) return {Lane::kLocal, {.weight = bytes}};
+  if (handler == GetMembers) return {gateway::Lane::kLocal, {.weight = bytes}};
   if (route.method == "GET") {
     const QuorumUse quorum = QuorumUseOf(internal::KindOf(exchange.parameters.read));
     const bool scans = handler == GetKeys && exchange.parameters.keys.empty();
     const std::size_t subject = std::hash<std::string_view>()(exchange.request.target);
-    const Lane lane = scans ? Lane::kScan : Lane::kLookup;
-    return {quorum == QuorumUse::kNever && exchange.parameters.sla.empty() ? Lane::kLocal : lane,
-            {scans ? kScanWeight : bytes, true, subject},
+    const gateway::Lane lane = scans ? gateway::Lane::kScan : gateway::Lane::kLookup;
+    return {quorum == QuorumUse::kNever && exchange.parameters.sla.empty() ? gateway::Lane::kLocal
+                                                                           : lane,
+            {scans ? gateway::kScanWeight : bytes, true, subject},
             IsPlainStrongRead(exchange.parameters)};
   }
   const bool returns_values = handler == ExecuteTransaction || exchange.parameters.return_previous;
   const bool plain = !returns_values && handler != DeleteKeys && handler != RevokeLease;
-  const Lane lane = plain ? Lane::kSmall : Lane::kUpdate;
-  return {bytes <= kMaxSmallWeight ? lane : Lane::kBulk,
+  const gateway::Lane lane = plain ? gateway::Lane::kSmall : gateway::Lane::kUpdate;
+  return {bytes <= gateway::kMaxSmallWeight ? lane : gateway::Lane::kBulk,
           {.weight = bytes, .returns_values = returns_values, .writes = true}};
 }
 
 std::size_t BytesOfCopies(const Route& route, const HttpRequest& request) {
   const std::size_t body = request.body.size();
-  return kRequestCopies * body + (route.takes_json ? std::min(10 * body, kMaxParsedJsonBytes) : 0);
+  return gateway::kRequestCopies * body +
+         (route.takes_json ? std::min(10 * body, kMaxParsedJsonBytes) : 0);
 }
 
 // The last sixteenth of the streams is kept for the users that have few.
@@ -92,7 +94,7 @@ void AdmittedRequest::Start() {
                   "this user has most of the event streams of this node "
                   "(--max-http-streams). Use another node");
   }
-  CallPlan plan = PlanOf(route_, exchange_);
+  gateway::CallPlan plan = PlanOf(route_, exchange_);
   plan.memory_bytes = BytesOfCopies(route_, exchange_.request);
   plan.expansion = kJsonExpansion;
   if (!permit_.SetPlan(exchange_.lanes, plan)) {
@@ -115,14 +117,15 @@ std::chrono::milliseconds AdmittedRequest::TimeLeft() const {
   return std::max(timeout_ - passed, std::chrono::milliseconds(1));
 }
 
-Permit::Done AdmittedRequest::WhenPermitted(std::function<void()> again) {
-  return [this, self = shared_from_this(), again = std::move(again)](Permit::Outcome outcome) {
-    if (outcome == Permit::Outcome::kNoMemory) {
+gateway::Permit::Done AdmittedRequest::WhenPermitted(std::function<void()> again) {
+  return [this, self = shared_from_this(),
+          again = std::move(again)](gateway::Permit::Outcome outcome) {
+    if (outcome == gateway::Permit::Outcome::kNoMemory) {
       return Reject(HttpLoad::Limit::kMemory,
                     "this node found no memory for the reply in time (--memory). Retry later, or "
                     "use a longer deadline");
     }
-    if (outcome == Permit::Outcome::kNoTurn) {
+    if (outcome == gateway::Permit::Outcome::kNoTurn) {
       return Reject(HttpLoad::Limit::kRequests,
                     "the request waited too long behind others of its kind. "
                     "Send fewer at once, or use a longer deadline");
@@ -142,13 +145,13 @@ void AdmittedRequest::OnAbandoned() {
 bool AdmittedRequest::EndIfAbandoned() {
   if (!abandoned_) return false;
   permit_.Cancel();
-  Send(OverloadedReply("the client left while the request was waiting"));
+  Send(gateway::OverloadedReply("the client left while the request was waiting"));
   return true;
 }
 
 void AdmittedRequest::RunHandler() {
   exchange_.user_client = user_client_->For(permit_.plan().lane);
-  if (const ReadConfirmer::Proof& confirmed = permit_.confirmed()) {
+  if (const gateway::ReadConfirmer::Proof& confirmed = permit_.confirmed()) {
     exchange_.parameters.read = AtLeast(confirmed->position());
     exchange_.parameters.node = confirmed->certificate.node;
   }
@@ -163,18 +166,19 @@ void AdmittedRequest::RunHandler() {
 
 void AdmittedRequest::RepeatRead(std::size_t reply_bytes, std::function<void()> again) {
   if (EndIfAbandoned()) return;
-  permit_.Repeat(Permit::WithMargin(reply_bytes), WaitDeadline(), WhenPermitted(std::move(again)));
+  permit_.Repeat(gateway::Permit::WithMargin(reply_bytes), WaitDeadline(),
+                 WhenPermitted(std::move(again)));
 }
 
 void AdmittedRequest::RepeatWrite(std::size_t result_bytes) {
   if (EndIfAbandoned()) return;
-  exchange_.max_result_bytes = Permit::WithMargin(result_bytes);
+  exchange_.max_result_bytes = gateway::Permit::WithMargin(result_bytes);
   permit_.Repeat(permit_.MemoryForResult(exchange_.max_result_bytes), WaitDeadline(),
                  WhenPermitted());
 }
 
 void AdmittedRequest::Reply(HttpReply reply) {
-  const CallWindow::Demand& demand = permit_.plan().demand;
+  const gateway::CallWindow::Demand& demand = permit_.plan().demand;
   // The result of a write is bounded by Exchange::max_result_bytes, and is sent in any case.
   if (demand.returns_values && !TryReserve(reply.body) && !demand.writes) {
     return RepeatRead(reply.body.size());
@@ -190,7 +194,7 @@ bool AdmittedRequest::TryReserve(std::string& body) {
 
 void AdmittedRequest::Reject(HttpLoad::Limit limit, const std::string& reason) {
   load_.CountRejection(limit);
-  Send(OverloadedReply(reason));
+  Send(gateway::OverloadedReply(reason));
 }
 
 void AdmittedRequest::Send(HttpReply reply) {

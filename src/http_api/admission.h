@@ -7,18 +7,18 @@
 #include <memory>
 #include <string>
 
+#include "src/gateway/message/load.h"
+#include "src/gateway/sharing/permit.h"
 #include "src/http_api/exchange.h"
-#include "src/http_api/message/load.h"
 #include "src/http_api/reply_timer.h"
 #include "src/http_api/routes.h"
-#include "src/http_api/sharing/permit.h"
 
 namespace quorate::http_api {
 
 // Runs the route's handler whenever the request has its permit, until a reply fits into it.
 class AdmittedRequest : public std::enable_shared_from_this<AdmittedRequest> {
  public:
-  using Clock = Permit::Clock;
+  using Clock = gateway::Permit::Clock;
 
   AdmittedRequest(const Route& route, Exchange exchange, std::string id, HttpReplyCallback send,
                   HttpLoad& load);
@@ -38,7 +38,7 @@ class AdmittedRequest : public std::enable_shared_from_this<AdmittedRequest> {
 
   const std::string& id() const { return id_; }
   const Sla& sla() const { return exchange_.parameters.sla; }
-  Permit& permit() { return permit_; }
+  gateway::Permit& permit() { return permit_; }
   // The caller's whole deadline, or the default.
   std::chrono::milliseconds timeout() const { return timeout_; }
   std::chrono::milliseconds TimeLeft() const;
@@ -47,7 +47,7 @@ class AdmittedRequest : public std::enable_shared_from_this<AdmittedRequest> {
   Waits& later_waits() { return timer_.later_waits(); }
 
  private:
-  Permit::Done WhenPermitted(std::function<void()> again = {});
+  gateway::Permit::Done WhenPermitted(std::function<void()> again = {});
   void OnAbandoned();
   void RunHandler();
   void Reject(HttpLoad::Limit limit, const std::string& reason);
@@ -58,11 +58,11 @@ class AdmittedRequest : public std::enable_shared_from_this<AdmittedRequest> {
   const std::string id_;
   const HttpReplyCallback send_;
   HttpLoad& load_;
-  const std::shared_ptr<UserClient> user_client_ = exchange_.user_client;
+  const std::shared_ptr<gateway::UserClient> user_client_ = exchange_.user_client;
   std::shared_ptr<const void> connection_ = exchange_.request.owner.lock();  // until the reply
   const std::chrono::milliseconds timeout_;
   const Clock::time_point arrived_ = Clock::now();
-  Permit permit_{user_client_->loop(), exchange_.request};
+  gateway::Permit permit_{user_client_->loop(), exchange_.request};
   ReplyTimer timer_;
   bool abandoned_ = false;
 };

@@ -29,7 +29,7 @@ HttpReply NotFound() {
   for (const Route& route : Routes()) {
     all.append(all.empty() ? "" : ", ").append(route.method).append(" ").append(route.path);
   }
-  return ErrorReply(404, "NO_SUCH_PATH", "unknown path. Available paths: " + all);
+  return gateway::ErrorReply(404, "NO_SUCH_PATH", "unknown path. Available paths: " + all);
 }
 
 struct RouteMatch {
@@ -50,7 +50,7 @@ tl::expected<RouteMatch, HttpReply> FindRoute(const HttpRequest& request) {
   }
   if (allowed.empty()) return tl::make_unexpected(NotFound());
   HttpReply reply =
-      ErrorReply(405, "NO_SUCH_METHOD", "method not allowed. Allowed methods: " + allowed);
+      gateway::ErrorReply(405, "NO_SUCH_METHOD", "method not allowed. Allowed methods: " + allowed);
   reply.headers.emplace_back("Allow", allowed);
   return tl::make_unexpected(std::move(reply));
 }
@@ -63,10 +63,11 @@ tl::expected<const Route*, HttpReply> ParseTarget(Exchange& exchange) {
   const std::string_view target = request.target;
   const std::string_view query = target.substr(std::min(request.path().size() + 1, target.size()));
   auto parameters = ParseParameters(query, found->route->parameters);
-  if (!parameters) return tl::make_unexpected(ErrorReply(400, "INVALID", parameters.error()));
+  if (!parameters)
+    return tl::make_unexpected(gateway::ErrorReply(400, "INVALID", parameters.error()));
   auto key = DecodePercent(found->key);
   if (!key) {
-    return tl::make_unexpected(ErrorReply(
+    return tl::make_unexpected(gateway::ErrorReply(
         400, "INVALID", "the key has a % that is not followed by two hexadecimal digits"));
   }
   exchange.parameters = *std::move(parameters);
@@ -75,14 +76,14 @@ tl::expected<const Route*, HttpReply> ParseTarget(Exchange& exchange) {
 }
 
 // The nodes deny such a caller too, but not those of an earlier release during an upgrade.
-bool AwaitsAccessControl(const Route& route, const UserClient& caller, const Options& cluster,
-                         const AccessRules& rules) {
-  return cluster.relies_on_access_control && !*rules.has_users && caller.name() == kAnonymousUser &&
-         route.path != "/v1/openapi.json";
+bool AwaitsAccessControl(const Route& route, const gateway::UserClient& caller,
+                         const Options& cluster, const gateway::AccessRules& rules) {
+  return cluster.relies_on_access_control && !*rules.has_users &&
+         caller.name() == gateway::kAnonymousUser && route.path != "/v1/openapi.json";
 }
 
 HttpReply AccessControlOffReply() {
-  return ErrorReply(Error{
+  return gateway::ErrorReply(Error{
       .code = ErrorCode::kDenied,
       .detail = "authentication required: access control is off, so this port serves only users of "
                 "a client certificate. Use one, or have an administrator run `quorate access on`",
@@ -103,26 +104,25 @@ Options ClientOptions(Options options) {
 }  // namespace http_api
 
 HttpApi::HttpApi(boost::asio::io_context& loop, std::uint64_t node_id, const Options& cluster,
-                 http_api::AccessRules access_rules, HttpLoad& load)
+                 gateway::AccessRules access_rules, HttpLoad& load)
     : node_id_(node_id),
       load_(load),
-      clients_(
-          std::make_shared<http_api::ClientPool>(loop, http_api::ClientOptions(cluster), load)),
+      clients_(std::make_shared<gateway::ClientPool>(loop, http_api::ClientOptions(cluster), load)),
       lanes_(loop, clients_->NewReadConfirmer()),
-      supports_users_(http_api::SupportsUsers(cluster)),
+      supports_users_(gateway::SupportsUsers(cluster)),
       ignores_credentials_(cluster.sign_in_without_tls),
       access_rules_(std::move(access_rules)),
       request_ids_(std::random_device()()) {}
 
 Validation<HttpReply> HttpApi::ValidateCaller(const HttpRequest& request) const {
-  const auto valid = http_api::ValidateAccess(request, access_rules_);
+  const auto valid = gateway::ValidateAccess(request, access_rules_);
   if (valid) return {};
-  return tl::make_unexpected(http_api::ErrorReply(403, "FORBIDDEN", valid.error()));
+  return tl::make_unexpected(gateway::ErrorReply(403, "FORBIDDEN", valid.error()));
 }
 
 void HttpApi::ChargeToUser(const HttpRequest& request) const {
   if (!*access_rules_.has_users) return;
-  const std::optional<SignIn> credentials = http_api::CredentialsOf(request);
+  const std::optional<SignIn> credentials = gateway::CredentialsOf(request);
   if (credentials && clients_->IsVerified(*credentials, request.remote_address)) {
     request.ChargeTo(credentials->user);
   }
@@ -131,7 +131,7 @@ void HttpApi::ChargeToUser(const HttpRequest& request) const {
 std::optional<SignIn> HttpApi::IdentifyCaller(const HttpRequest& request) const {
   if (!supports_users_) return SignIn{};
   const bool ignores = ignores_credentials_ && !*access_rules_.has_users;
-  return ignores ? http_api::CertificateCredentialsOf(request) : http_api::CredentialsOf(request);
+  return ignores ? gateway::CertificateCredentialsOf(request) : gateway::CredentialsOf(request);
 }
 
 void HttpApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
@@ -147,13 +147,13 @@ void HttpApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
   };
   if (auto valid = ValidateCaller(request); !valid) return reject(std::move(valid.error()));
   auto credentials = IdentifyCaller(request);
-  if (!credentials) return reject(http_api::MalformedCredentialsReply(request));
-  if (supports_users_ && !request.secure) respond = http_api::WithoutChallenge(std::move(respond));
-  const std::shared_ptr<http_api::UserClient> user_client =
+  if (!credentials) return reject(gateway::MalformedCredentialsReply(request));
+  if (supports_users_ && !request.secure) respond = gateway::WithoutChallenge(std::move(respond));
+  const std::shared_ptr<gateway::UserClient> user_client =
       clients_->Get(*credentials, request.remote_address);
   if (user_client == nullptr) {
     load_.CountRejection(HttpLoad::Limit::kRequests);
-    return reject(http_api::OverloadedReply("too many passwords are being verified. Retry later"));
+    return reject(gateway::OverloadedReply("too many passwords are being verified. Retry later"));
   }
   const bool is_identified = *access_rules_.has_users && user_client->is_verified();
   request.ChargeTo(is_identified ? std::string_view(user_client->name()) : "");

@@ -20,11 +20,11 @@
 
 #include "client/call/request_id_generator.h"
 #include "client/common/validation.h"
-#include "src/http_api/access_rules.h"
+#include "src/gateway/access/access_rules.h"
+#include "src/gateway/message/load.h"
+#include "src/gateway/message/message.h"
+#include "src/gateway/sharing/lanes.h"
 #include "src/http_api/exchange.h"
-#include "src/http_api/message/load.h"
-#include "src/http_api/message/message.h"
-#include "src/http_api/sharing/lanes.h"
 
 namespace quorate {
 
@@ -34,7 +34,7 @@ class HttpApi {
   // `cluster` says how to reach the members. Its only endpoint is this node's client port.
   // `load` must outlive the loop's handlers.
   HttpApi(boost::asio::io_context& loop, std::uint64_t node_id, const Options& cluster,
-          http_api::AccessRules access_rules, HttpLoad& load);
+          gateway::AccessRules access_rules, HttpLoad& load);
 
   static bool Owns(std::string_view path) { return path == "/v1" || path.starts_with("/v1/"); }
   // True if the reply, unless it is an error, continues until the client leaves.
@@ -46,8 +46,8 @@ class HttpApi {
   }
   // The options with which this node connects to the members as itself.
   const Options& client_options() const { return clients_->options(); }
-  const http_api::AccessRules& access_rules() const { return access_rules_; }
-  const http_api::Lanes& lanes() const { return lanes_; }
+  const gateway::AccessRules& access_rules() const { return access_rules_; }
+  const gateway::Lanes& lanes() const { return lanes_; }
   // Applies the AccessRules. The error is the 403 reply. Handle() also does this, but a server can
   // call it earlier to avoid reading the body.
   Validation<HttpReply> ValidateCaller(const HttpRequest& request) const;
@@ -61,11 +61,11 @@ class HttpApi {
 
   const std::uint64_t node_id_;
   HttpLoad& load_;
-  const std::shared_ptr<http_api::ClientPool> clients_;
-  const http_api::Lanes lanes_;
+  const std::shared_ptr<gateway::ClientPool> clients_;
+  const gateway::Lanes lanes_;
   const bool supports_users_;       // otherwise, requests carry no user
   const bool ignores_credentials_;  // while access control is off, like any node without TLS
-  const http_api::AccessRules access_rules_;
+  const gateway::AccessRules access_rules_;
   internal::RequestIdGenerator request_ids_;
 };
 

@@ -9,23 +9,23 @@
 #include <utility>
 
 #include "quorate/client.h"
-#include "src/http_api/client_pool.h"
-#include "src/http_api/message/message.h"
-#include "src/http_api/message/replies.h"
+#include "src/gateway/clients/client_pool.h"
+#include "src/gateway/message/message.h"
+#include "src/gateway/message/replies.h"
+#include "src/gateway/sharing/lanes.h"
 #include "src/http_api/parsing/parameters.h"
 #include "src/http_api/parsing/preconditions.h"
 #include "src/http_api/responder.h"
-#include "src/http_api/sharing/lanes.h"
 
 namespace quorate::http_api {
 
 struct Exchange {
-  std::shared_ptr<UserClient> user_client;
+  std::shared_ptr<gateway::UserClient> user_client;
   const HttpRequest& request;  // valid until the reply is sent
   std::string key;             // the decoded {key} or {id} of the route's path
   Parameters parameters;
   Responder respond;
-  const Lanes& lanes;
+  const gateway::Lanes& lanes;
   std::uint64_t own_node = 0;  // the id of this node
   Preconditions preconditions{};
   Cancellation cancellation{};  // of a write, whose attempts stop when its client leaves

@@ -13,17 +13,18 @@ namespace quorate::http_api {
 void GetHistory(const Exchange& exchange) {
   exchange.client().AsyncReadHistory(
       exchange.read_options(), [respond = exchange.respond](const Result<HistoryPage>& page) {
-        if (!page) return respond(ErrorReply(page.error()));
+        if (!page) return respond(gateway::ErrorReply(page.error()));
         Json json;
         AddHistoryStatus(json, page->status);
-        respond(JsonReadReply(std::move(json), respond.Certify(*page)));
+        respond(gateway::JsonReadReply(std::move(json), respond.Certify(*page)));
       });
 }
 
 void GetVersions(const Exchange& exchange) {
   const Parameters& parameters = exchange.parameters;
   const Parsed<Token> after = ParseWatchFrom(parameters.after.value_or("0"));
-  if (!after) return exchange.respond(ErrorReply(400, "INVALID", "after: " + after.error()));
+  if (!after)
+    return exchange.respond(gateway::ErrorReply(400, "INVALID", "after: " + after.error()));
   constexpr std::uint64_t kMaxLimit = std::numeric_limits<std::uint32_t>::max();
   const VersionQuery query{
       .key = exchange.key,
@@ -32,9 +33,10 @@ void GetVersions(const Exchange& exchange) {
   exchange.client().AsyncListVersions(
       query, exchange.read_options(),
       [respond = exchange.respond, query](const Result<HistoryPage>& page) {
-        if (!page) return respond(ErrorReply(page.error()));
+        if (!page) return respond(gateway::ErrorReply(page.error()));
         if (page->versions.empty() && !page->more && query.after == 0) {
-          return respond(ErrorReply(404, "KEY_NOT_FOUND", "history has no version of this key"));
+          return respond(
+              gateway::ErrorReply(404, "KEY_NOT_FOUND", "history has no version of this key"));
         }
         Json json;
         json["versions"] = Json::array();
@@ -43,7 +45,7 @@ void GetVersions(const Exchange& exchange) {
         }
         json["more"] = page->more;
         json["floor"] = page->status.floor;
-        respond(JsonReadReply(std::move(json), respond.Certify(*page)));
+        respond(gateway::JsonReadReply(std::move(json), respond.Certify(*page)));
       });
 }
 

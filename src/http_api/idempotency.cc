@@ -45,7 +45,7 @@ bool IsKeyedWrite(const HttpRequest& request) {
 
 void ServeKeyedWrite(RouteHandler handler, const Exchange& exchange) {
   Parsed<std::string> key = ParseIdempotencyKey(exchange.request);
-  if (!key) return exchange.respond(ErrorReply(400, "INVALID", key.error()));
+  if (!key) return exchange.respond(gateway::ErrorReply(400, "INVALID", key.error()));
   Exchange with_key = exchange;
   with_key.idempotency_key = *std::move(key);
   with_key.respond = exchange.respond.Through([exchange](HttpReply reply) {
@@ -68,7 +68,7 @@ HttpReply IncludeEarlierAttempts(HttpReply reply) {
   error["class"] = ToString(denied ? ErrorClass::kFinal : ErrorClass::kUnknown);
   error["maybe_applied"] = true;
   error["earlier_call_unknown"] = true;
-  reply.body = ToJsonLine(body);
+  reply.body = gateway::ToJsonLine(body);
   return reply;
 }
 

@@ -1,7 +1,7 @@
 // The Idempotency-Key header.
 #pragma once
 
-#include "src/http_api/message/message.h"
+#include "src/gateway/message/message.h"
 
 namespace quorate::http_api {
 

@@ -89,8 +89,8 @@ HttpReply ReplyTo(const Written& written, const WriteReply& write) {
   HttpReply reply = {.status = key_missing ? 404U : 200U,
                      .content_type = "application/json",
                      .body = std::move(json).Finish()};
-  AddHeaders(reply, write);
-  if (!needs_key) AddETag(reply, write.revision);
+  gateway::AddHeaders(reply, write);
+  if (!needs_key) gateway::AddETag(reply, write.revision);
   return reply;
 }
 
@@ -152,8 +152,8 @@ void WriteIf(const Exchange& exchange, Change::Kind kind) {
   change.lease = exchange.parameters.lease;
   const auto done = [respond = exchange.respond, written = Written{kind, exchange.key}](
                         const Result<TransactionReply>& executed) {
-    if (!executed) return respond(ErrorReply(executed.error()));
-    if (executed->results.empty()) return respond(ErrorReply(PreconditionFailed()));
+    if (!executed) return respond(gateway::ErrorReply(executed.error()));
+    if (executed->results.empty()) return respond(gateway::ErrorReply(PreconditionFailed()));
     respond(ReplyTo(written, AsPlainWrite(*executed)));
   };
   exchange.client().AsyncExecute(ConditionalWrite(exchange.preconditions, std::move(change)),
@@ -163,11 +163,12 @@ void WriteIf(const Exchange& exchange, Change::Kind kind) {
 void WriteKey(const Exchange& exchange, Change::Kind kind) {
   if (exchange.preconditions.empty()) return Write(exchange, kind);
   if (exchange.parameters.return_previous) {
-    return exchange.respond(ErrorReply(
+    return exchange.respond(gateway::ErrorReply(
         400, "INVALID", "return-previous cannot be combined with If-Match or If-None-Match"));
   }
   const std::size_t bytes = exchange.request.body.size();
-  if (bytes > input_limits::kMaxPutBytes) return exchange.respond(ErrorReply(ValueTooLarge(bytes)));
+  if (bytes > input_limits::kMaxPutBytes)
+    return exchange.respond(gateway::ErrorReply(ValueTooLarge(bytes)));
   WriteIf(exchange, kind);
 }
 
@@ -177,17 +178,17 @@ void GetKey(const Exchange& exchange) {
   exchange.client().AsyncGet(
       exchange.key, exchange.read_options(),
       [respond = exchange.respond, preconditions = exchange.preconditions](Result<GetReply> got) {
-        if (!got) return respond(ErrorReply(got.error()));
+        if (!got) return respond(gateway::ErrorReply(got.error()));
         HttpReply reply{.content_type = "application/octet-stream"};
         if (!got->found) {
-          reply = ErrorReply(404, "KEY_NOT_FOUND", "key not found");
+          reply = gateway::ErrorReply(404, "KEY_NOT_FOUND", "key not found");
         } else if (auto unmet = EvaluateForRead(preconditions, got->revision)) {
           reply = *std::move(unmet);
         } else {
           reply.body = std::move(got->value);
         }
         respond.AddReadHeaders(reply, *got);
-        if (got->found) AddETag(reply, got->revision);
+        if (got->found) gateway::AddETag(reply, got->revision);
         AddRecordHeaders(reply, *got);
         respond(std::move(reply));
       });
@@ -205,11 +206,11 @@ void PatchKey(const Exchange& exchange) {
   const Parameters& parameters = exchange.parameters;
   if (int{parameters.append} + int{parameters.incr.has_value()} + int{parameters.ttl.has_value()} !=
       1) {
-    return exchange.respond(ErrorReply(
+    return exchange.respond(gateway::ErrorReply(
         400, "INVALID", "PATCH requires exactly one of ?incr=NUMBER, ?append and ?ttl=TIME"));
   }
   if (!parameters.append && !exchange.request.body.empty()) {
-    return exchange.respond(ErrorReply(
+    return exchange.respond(gateway::ErrorReply(
         400, "INVALID", "only ?append takes a body: pass the value of incr or ttl in the URL"));
   }
   WriteKey(exchange, parameters.append ? Change::Kind::kAppend

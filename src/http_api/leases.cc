@@ -16,15 +16,15 @@ namespace {
 std::optional<std::uint64_t> LeaseIdOrReject(const Exchange& exchange, const std::string& text) {
   const Parsed<std::uint64_t> id = ParseLeaseId(text);
   if (id) return *id;
-  exchange.respond(ErrorReply(400, "INVALID", id.error()));
+  exchange.respond(gateway::ErrorReply(400, "INVALID", id.error()));
   return std::nullopt;
 }
 
 auto LeaseChangeHandler(const Exchange& exchange) {
   return [respond = exchange.respond](const Result<LeaseReply>& done) {
-    if (!done) return respond(ErrorReply(done.error()));
-    HttpReply reply = JsonReply(ToJson(*done));
-    AddHeaders(reply, done->write);
+    if (!done) return respond(gateway::ErrorReply(done.error()));
+    HttpReply reply = gateway::JsonReply(ToJson(*done));
+    gateway::AddHeaders(reply, done->write);
     respond(std::move(reply));
   };
 }
@@ -48,15 +48,15 @@ Parsed<LeaseGrant> ParseLeaseGrant(const Input& body) {
 
 void GrantLease(const Exchange& exchange) {
   const Parsed<LeaseGrant> grant = ParseBody(exchange.request.body).and_then(ParseLeaseGrant);
-  if (!grant) return exchange.respond(ErrorReply(400, "INVALID", grant.error()));
+  if (!grant) return exchange.respond(gateway::ErrorReply(400, "INVALID", grant.error()));
   exchange.client().AsyncGrantLease(grant->ttl, exchange.write_options().Lease(grant->id),
                                     LeaseChangeHandler(exchange));
 }
 
 void KeepLease(const Exchange& exchange) {
   if (!exchange.request.body.empty()) {
-    return exchange.respond(
-        ErrorReply(400, "INVALID", "a keep-alive takes no body: the TTL of a lease is fixed"));
+    return exchange.respond(gateway::ErrorReply(
+        400, "INVALID", "a keep-alive takes no body: the TTL of a lease is fixed"));
   }
   if (const auto id = LeaseIdOrReject(exchange, exchange.key)) {
     // A keep-alive may be repeated, so it needs no session.
@@ -74,20 +74,21 @@ void RevokeLease(const Exchange& exchange) {
 void GetLease(const Exchange& exchange) {
   const Parameters& parameters = exchange.parameters;
   if (parameters.after && !parameters.with_keys) {
-    return exchange.respond(ErrorReply(400, "INVALID", "after applies only together with keys"));
+    return exchange.respond(
+        gateway::ErrorReply(400, "INVALID", "after applies only together with keys"));
   }
   const auto id = LeaseIdOrReject(exchange, exchange.key);
   if (!id) return;
   const auto done = [respond = exchange.respond,
                      with_keys = parameters.with_keys](const Result<LeaseDetails>& details) {
-    if (!details) return respond(ErrorReply(details.error()));
+    if (!details) return respond(gateway::ErrorReply(details.error()));
     Json json = ToJson(details->lease);
     if (with_keys) {
       json["keys"] = KeysToJson(details->keys);
       json["more"] = !details->next.empty();
       if (!details->next.empty()) AddBytes(json, "next", details->next);
     }
-    respond(JsonReadReply(std::move(json), respond.Certify(*details)));
+    respond(gateway::JsonReadReply(std::move(json), respond.Certify(*details)));
   };
   Client& client = exchange.client();
   if (!parameters.with_keys) return client.AsyncReadLease(*id, exchange.read_options(), done);
@@ -100,13 +101,13 @@ void GetLeases(const Exchange& exchange) {
   if (!after) return;
   exchange.client().AsyncListLeases(
       *after, exchange.read_options(), [respond = exchange.respond](const Result<LeasePage>& page) {
-        if (!page) return respond(ErrorReply(page.error()));
+        if (!page) return respond(gateway::ErrorReply(page.error()));
         Json json;
         json["leases"] = Json::array();
         for (const LeaseInfo& lease : page->leases) json["leases"].push_back(ToJson(lease));
         json["more"] = page->next != 0;
         if (page->next != 0) json["next"] = std::to_string(page->next);
-        respond(JsonReadReply(std::move(json), respond.Certify(*page)));
+        respond(gateway::JsonReadReply(std::move(json), respond.Certify(*page)));
       });
 }
 

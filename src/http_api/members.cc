@@ -13,7 +13,7 @@ HttpReply MembersReply(const MemberList& list) {
     error.code = ErrorCode::kNoLeader;
     error.error_class = ErrorClass::kNotExecuted;
     error.detail = "the node has not joined the cluster yet";
-    return ErrorReply(error);
+    return gateway::ErrorReply(error);
   }
   Json json;
   json["node"] = list.node;
@@ -26,7 +26,7 @@ HttpReply MembersReply(const MemberList& list) {
     one["connected"] = member.connected;
     json["members"].push_back(std::move(one));
   }
-  return JsonReply(json);
+  return gateway::JsonReply(json);
 }
 
 }  // namespace
@@ -37,7 +37,7 @@ void GetMembers(const Exchange& exchange) {
   if (options.node == 0) options.node = exchange.own_node;
   exchange.client().AsyncListMembers(
       options, [respond = exchange.respond](const Result<MemberList>& list) {
-        respond(list ? MembersReply(*list) : ErrorReply(list.error()));
+        respond(list ? MembersReply(*list) : gateway::ErrorReply(list.error()));
       });
 }
 

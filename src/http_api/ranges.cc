@@ -13,9 +13,9 @@ void GetListedKeys(const Exchange& exchange) {
   const Parameters& parameters = exchange.parameters;
   const auto done = [respond = exchange.respond, keys = parameters.keys,
                      end_marker = parameters.end_marker](const Result<MultiGetReply>& got) {
-    if (!got) return respond(ErrorReply(got.error()));
+    if (!got) return respond(gateway::ErrorReply(got.error()));
     HttpReply reply{.content_type = kNdjson};
-    for (const Json& item : ItemsToJson(keys, got->items)) reply.body += ToJsonLine(item);
+    for (const Json& item : ItemsToJson(keys, got->items)) reply.body += gateway::ToJsonLine(item);
     if (end_marker) reply.body += EndMarker(keys.size());
     respond.AddReadHeaders(reply, *got);
     respond(std::move(reply));
@@ -31,21 +31,24 @@ void GetKeys(const Exchange& exchange) {
                         parameters.limit > 0 || parameters.count || parameters.keys_only;
   if (!parameters.keys.empty() && is_range) {
     return exchange.respond(
-        ErrorReply(400, "INVALID", "key cannot be combined with prefix, from or to"));
+        gateway::ErrorReply(400, "INVALID", "key cannot be combined with prefix, from or to"));
   }
   if (!parameters.keys.empty() && !parameters.separator.empty()) {
-    return exchange.respond(ErrorReply(400, "INVALID", "key cannot be combined with separator"));
+    return exchange.respond(
+        gateway::ErrorReply(400, "INVALID", "key cannot be combined with separator"));
   }
   if (!parameters.keys.empty() && parameters.descending) {
-    return exchange.respond(ErrorReply(400, "INVALID", "key cannot be combined with descending"));
+    return exchange.respond(
+        gateway::ErrorReply(400, "INVALID", "key cannot be combined with descending"));
   }
   if (parameters.count && parameters.limit > 0) {
-    return exchange.respond(ErrorReply(400, "INVALID", "count cannot be combined with limit"));
+    return exchange.respond(
+        gateway::ErrorReply(400, "INVALID", "count cannot be combined with limit"));
   }
   if (!parameters.keys.empty()) return GetListedKeys(exchange);
   if (!exchange.parameters.sla.empty()) {
     return exchange.respond(
-        ErrorReply(400, "INVALID", "sla applies only to named keys, not to a range"));
+        gateway::ErrorReply(400, "INVALID", "sla applies only to named keys, not to a range"));
   }
   StreamRange(exchange);
 }
@@ -55,18 +58,18 @@ void DeleteKeys(const Exchange& exchange) {
   const auto risk = DescribeDeleteRisk({parameters.prefix, parameters.from, parameters.to}, "");
   if (risk && !parameters.yes) {
     return exchange.respond(
-        ErrorReply(400, "INVALID", *risk + ": add the yes parameter to confirm"));
+        gateway::ErrorReply(400, "INVALID", *risk + ": add the yes parameter to confirm"));
   }
   exchange.client().AsyncDeleteAll(
       parameters.range(), exchange.write_options(),
       [respond = exchange.respond](const Result<DeleteRangeReply>& done) {
-        if (!done) return respond(ErrorReply(done.error()));
+        if (!done) return respond(gateway::ErrorReply(done.error()));
         Json json;
         json["deleted"] = done->deleted;
         json["steps"] = done->steps;
         AddWriteReply(json, done->write);
-        HttpReply reply = JsonReply(json);
-        AddHeaders(reply, done->write);
+        HttpReply reply = gateway::JsonReply(json);
+        gateway::AddHeaders(reply, done->write);
         respond(std::move(reply));
       });
 }

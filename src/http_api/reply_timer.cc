@@ -33,8 +33,8 @@ std::string_view NativeOperationOf(RouteHandler handler, const Parameters& param
   return parameters.incr ? "increment" : "touch";
 }
 
-CallReport::Outcome OutcomeOfStatus(unsigned status) {
-  using enum CallReport::Outcome;
+gateway::CallReport::Outcome OutcomeOfStatus(unsigned status) {
+  using enum gateway::CallReport::Outcome;
   if (status == 504) return kTimedOut;
   return status == 429 || status == 503 ? kRejected : kAnswered;
 }
@@ -43,21 +43,21 @@ CallReport::Outcome OutcomeOfStatus(unsigned status) {
 
 ReplyTimer::~ReplyTimer() {
   if (!timer_.is_active()) return;
-  timer_.Stop(CallTimer::Clock::now());
+  timer_.Stop(gateway::CallTimer::Clock::now());
   timer_.Report();
 }
 
-void ReplyTimer::Start(CallInbox* inbox, const Route& route, const Exchange& exchange,
+void ReplyTimer::Start(gateway::CallInbox* inbox, const Route& route, const Exchange& exchange,
                        std::string_view request_id) {
   request_ = &exchange.request;
-  timer_.Start(inbox, "http", request_id, CallTimer::Clock::now());
+  timer_.Start(inbox, "http", request_id, gateway::CallTimer::Clock::now());
   timer_.SetSubject(NativeOperationOf(route.handler, exchange.parameters), exchange.key);
 }
 
 void ReplyTimer::OnReply(const HttpReply& reply) {
   if (!timer_.is_active()) return;
   const bool is_complete = reply.next_chunk == nullptr;
-  if (is_complete) timer_.Stop(CallTimer::Clock::now());
+  if (is_complete) timer_.Stop(gateway::CallTimer::Clock::now());
   timer_.SetOutcome(*request_, OutcomeOfStatus(reply.status));
   is_complete ? timer_.Report() : timer_.MarkOpenEnded();
 }

@@ -3,8 +3,8 @@
 
 #include <string_view>
 
-#include "src/http_api/message/message.h"
-#include "src/http_api/sharing/call_timer.h"
+#include "src/gateway/message/message.h"
+#include "src/gateway/sharing/call_timer.h"
 
 namespace quorate::http_api {
 
@@ -18,13 +18,13 @@ class ReplyTimer {
   // A streamed reply is reported here.
   ~ReplyTimer();
 
-  void Start(CallInbox* inbox, const Route& route, const Exchange& exchange,
+  void Start(gateway::CallInbox* inbox, const Route& route, const Exchange& exchange,
              std::string_view request_id);
   void OnReply(const HttpReply& reply);
   Waits& later_waits() { return timer_.later_waits(); }
 
  private:
-  CallTimer timer_;
+  gateway::CallTimer timer_;
   const HttpRequest* request_ = nullptr;
 };
 

@@ -1,7 +1,7 @@
 #include "src/http_api/responder.h"
 
+#include "src/gateway/message/replies.h"
 #include "src/http_api/admission.h"
-#include "src/http_api/message/replies.h"
 
 namespace quorate::http_api {
 
@@ -19,7 +19,7 @@ void Responder::operator()(HttpReply reply) const {
 
 void Responder::FailWrite(const Error& error) const {
   if (error.cause == ErrorCause::kResultLimit) return request_->RepeatWrite(error.have);
-  (*this)(ErrorReply(error));
+  (*this)(gateway::ErrorReply(error));
 }
 
 Responder Responder::Through(HttpReplyCallback next) const {
@@ -29,7 +29,7 @@ Responder Responder::Through(HttpReplyCallback next) const {
 }
 
 ReadReply Responder::Certify(const ReadReply& read) const {
-  const ReadConfirmer::Proof& confirmed = request_->permit().confirmed();
+  const gateway::ReadConfirmer::Proof& confirmed = request_->permit().confirmed();
   if (confirmed == nullptr) return read;
   ReadReply proof = *confirmed;
   proof.certificate.term = read.certificate.term;
@@ -39,8 +39,8 @@ ReadReply Responder::Certify(const ReadReply& read) const {
 }
 
 void Responder::AddReadHeaders(HttpReply& reply, const ReadReply& read) const {
-  AddHeaders(reply, Certify(read));
-  AddSlaHeaders(reply, read, request_->sla());
+  gateway::AddHeaders(reply, Certify(read));
+  gateway::AddSlaHeaders(reply, read, request_->sla());
 }
 
 const std::string& Responder::request_id() const {

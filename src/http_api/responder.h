@@ -7,7 +7,7 @@
 
 #include "quorate/read.h"
 #include "quorate/result.h"
-#include "src/http_api/message/message.h"
+#include "src/gateway/message/message.h"
 
 namespace quorate::http_api {
 

@@ -59,16 +59,17 @@ const std::vector<Route>& Routes() {
 void Serve(const Route& route, Exchange& exchange) {
   const HttpRequest& request = exchange.request;
   if (route.takes_json && !IsJsonMediaType(request.Header("Content-Type"))) {
-    return exchange.respond(ErrorReply(
+    return exchange.respond(gateway::ErrorReply(
         415, "NO_JSON", "the request needs a JSON body and Content-Type: application/json"));
   }
   const bool writes = route.method != "GET";
   if (writes) {
     const auto valid = ValidateWriteHeaders(request, route.has_etag());
-    if (!valid) return exchange.respond(ErrorReply(400, "INVALID", valid.error()));
+    if (!valid) return exchange.respond(gateway::ErrorReply(400, "INVALID", valid.error()));
   }
   auto preconditions = ParsePreconditions(request);
-  if (!preconditions) return exchange.respond(ErrorReply(400, "INVALID", preconditions.error()));
+  if (!preconditions)
+    return exchange.respond(gateway::ErrorReply(400, "INVALID", preconditions.error()));
   if (!writes && !route.has_etag()) {
     auto reply = EvaluateForRead(*preconditions, std::nullopt);
     if (reply) return exchange.respond(*std::move(reply));

@@ -5,8 +5,8 @@
 #include <string_view>
 #include <vector>
 
+#include "src/gateway/message/load.h"
 #include "src/http_api/exchange.h"
-#include "src/http_api/message/load.h"
 
 namespace quorate::http_api {
 

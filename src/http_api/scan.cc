@@ -90,12 +90,12 @@ class Scan : public std::enable_shared_from_this<Scan> {
   const Responder respond_;
   AdmittedRequest& request_ = respond_.request();
   boost::asio::io_context& loop_;
-  const std::shared_ptr<ScannerPool> scanners_;
-  std::shared_ptr<Scanner> scanner_;  // null after an eviction
-  memory::Charge memory_;             // of a later page
+  const std::shared_ptr<gateway::ScannerPool> scanners_;
+  std::shared_ptr<gateway::Scanner> scanner_;  // null after an eviction
+  memory::Charge memory_;                      // of a later page
   memory::Ticket wait_;
   const std::shared_ptr<ConnectionUsage> usage_;
-  const Lanes& lanes_;
+  const gateway::Lanes& lanes_;
   const std::shared_ptr<internal::ScanProgress> progress_;
   ScanLines lines_;
   const std::size_t page_bytes_;
@@ -115,7 +115,7 @@ void Scan::ReadFirstPage() {
 }
 
 void Scan::OnFirstPage(Result<ScanPage> page) {
-  if (!page) return respond_(ErrorReply(page.error()));
+  if (!page) return respond_(gateway::ErrorReply(page.error()));
   cursor_ = page->next;
   const std::uint64_t limit = progress_->options().limit;
   const bool continues = cursor_ && (limit == 0 || page->items.size() < limit);
@@ -131,15 +131,15 @@ void Scan::AwaitPlace() {
   request_.permit().LeaveLane();
   request_.permit().reservation().Resize(0);
   scanners_->AwaitLongScan(
-      request_.WaitDeadline(),
-      [this, self = shared_from_this(), began = Clock::now()](std::shared_ptr<Scanner> scanner) {
+      request_.WaitDeadline(), [this, self = shared_from_this(),
+                                began = Clock::now()](std::shared_ptr<gateway::Scanner> scanner) {
         request_.later_waits().queue += Clock::now() - began;
         if (request_.EndIfAbandoned()) return;
         scanner_ = std::move(scanner);
         if (scanner_ != nullptr) return ReadFirstPage();
-        respond_(
-            ErrorReply(ScanOverloaded("too many range reads are in progress on this node: retry "
-                                      "later, or use a longer deadline")));
+        respond_(gateway::ErrorReply(
+            ScanOverloaded("too many range reads are in progress on this node: retry "
+                           "later, or use a longer deadline")));
       });
 }
 
@@ -160,7 +160,7 @@ void Scan::SendFirstPage() {
   progress_->Advance(page);
   lines_ = lines;
   HttpReply reply{.content_type = kNdjson, .body = std::move(chunk.bytes)};
-  AddHeaders(reply, respond_.Certify(page));
+  gateway::AddHeaders(reply, respond_.Certify(page));
   if (chunk.then == HttpChunk::Then::kMore) {
     reply.next_chunk = std::bind_front(&Scan::OnChunkWanted, shared_from_this());
     AwaitReader();
@@ -230,7 +230,7 @@ void Scan::SendLaterPage() {
 // A large page waits for its turn to be formatted.
 void Scan::InTurn(void (Scan::*format)()) {
   const std::size_t bytes = EstimateLines(page_);
-  if (bytes <= kMaxSmallWeight) return std::invoke(format, *this);
+  if (bytes <= gateway::kMaxSmallWeight) return std::invoke(format, *this);
   lanes_.Convert({memory_.account(), usage_}, bytes,
                  [self = shared_from_this(), format, began = Clock::now()] {
                    self->request_.later_waits().queue += Clock::now() - began;

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "src/format/line.h"
-#include "src/http_api/message/replies.h"
+#include "src/gateway/message/replies.h"
 
 namespace quorate::http_api {
 
@@ -13,7 +13,7 @@ std::string EndMarker(std::uint64_t count, const std::optional<std::string>& nex
   json["count"] = count;
   json["more"] = next.has_value();
   if (next) AddBytes(json, "next", *next);
-  return ToJsonLine(json);
+  return gateway::ToJsonLine(json);
 }
 
 std::size_t EstimateLines(const ScanPage& page) {
@@ -48,7 +48,7 @@ HttpChunk ScanLines::Format(const ScanPage& page, std::uint64_t count) {
     lines.resize(lines.size() - held_back_.size());
     return {std::move(lines)};
   }
-  if (count_only_) lines += ToJsonLine({{"count", seen_}});
+  if (count_only_) lines += gateway::ToJsonLine({{"count", seen_}});
   if (end_marker_) lines += EndMarker(seen_, next);
   return {std::move(lines), HttpChunk::Then::kEnd};
 }
@@ -56,7 +56,7 @@ HttpChunk ScanLines::Format(const ScanPage& page, std::uint64_t count) {
 HttpChunk ScanLines::Format(const Error& error) const {
   Json json;
   json["error"] = ToJson(error);
-  return {std::string(held_back_) + ToJsonLine(json), HttpChunk::Then::kAbort};
+  return {std::string(held_back_) + gateway::ToJsonLine(json), HttpChunk::Then::kAbort};
 }
 
 }  // namespace quorate::http_api

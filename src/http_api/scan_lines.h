@@ -8,7 +8,7 @@
 #include <string_view>
 
 #include "quorate/read.h"
-#include "src/http_api/message/message.h"
+#include "src/gateway/message/message.h"
 #include "src/http_api/parsing/parameters.h"
 
 namespace quorate::http_api {

@@ -208,8 +208,8 @@ void ExecuteAndRespond(const Exchange& exchange, const ParsedTransaction& transa
     Json json;
     AddTransactionResults(json, transaction, *done);
     AddWriteReply(json, done->write);
-    HttpReply reply = JsonReply(json);
-    AddHeaders(reply, done->write);
+    HttpReply reply = gateway::JsonReply(json);
+    gateway::AddHeaders(reply, done->write);
     respond(std::move(reply));
   };
   internal::ToolCalls::AsyncExecute(exchange.client(), transaction, exchange.write_options(),
@@ -220,7 +220,8 @@ void ExecuteAndRespond(const Exchange& exchange, const ParsedTransaction& transa
 
 void ExecuteTransaction(const Exchange& exchange) {
   const auto transaction = ParseTransaction(exchange.request.body, exchange.parameters.as_range);
-  if (!transaction) return exchange.respond(ErrorReply(400, "INVALID", transaction.error()));
+  if (!transaction)
+    return exchange.respond(gateway::ErrorReply(400, "INVALID", transaction.error()));
   ExecuteAndRespond(exchange, *transaction);
 }
 

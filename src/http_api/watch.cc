@@ -10,9 +10,9 @@
 
 #include "client/types/errors.h"
 #include "src/format/arguments.h"
-#include "src/http_api/events.h"
+#include "src/gateway/clients/events.h"
+#include "src/gateway/clients/watch_hub.h"
 #include "src/http_api/exchange.h"
-#include "src/http_api/watch_hub.h"
 
 namespace quorate::http_api {
 namespace {
@@ -88,14 +88,14 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
     hub_->Next(range_, options_, {account_, IfAlive(&EventStream::OnBatch)});
   }
 
-  void OnHub(const Result<std::shared_ptr<WatchHub>>& hub) {
+  void OnHub(const Result<std::shared_ptr<gateway::WatchHub>>& hub) {
     if (!hub) return OnError(hub.error());
     hub_ = *hub;
     user_client_ = nullptr;
     Fetch();
   }
 
-  void OnBatch(const Result<EventBatch>& batch) {
+  void OnBatch(const Result<gateway::EventBatch>& batch) {
     if (!batch) return OnError(batch.error());
     fetching_ = false;
     error_.reset();
@@ -103,7 +103,7 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
     options_.quiet = WatchOptions().quiet;
     if (!respond_) return Emit(batch->ToChunk());
     HttpReply reply = StreamReply();
-    if (batch->certificate.node != 0) AddHeaders(reply, batch->certificate, batch->next);
+    if (batch->certificate.node != 0) gateway::AddHeaders(reply, batch->certificate, batch->next);
     if (batch->shared == nullptr) {
       reply.body = batch->text;
     } else {
@@ -115,9 +115,9 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
   void OnError(const Error& error) {
     const bool over_limit =
         error.code == ErrorCode::kTooMany || (hub_ != nullptr && hub_->IsOverQuota(error));
-    if (respond_ && (over_limit || !IsTransient(error))) return Respond(ErrorReply(error));
+    if (respond_ && (over_limit || !IsTransient(error))) return Respond(gateway::ErrorReply(error));
     if (!IsTransient(error)) {
-      return Emit({.bytes = ErrorEvent(error), .then = HttpChunk::Then::kAbort});
+      return Emit({.bytes = gateway::ErrorEvent(error), .then = HttpChunk::Then::kAbort});
     }
     const bool overloaded = error.code == ErrorCode::kOverloaded;
     const bool is_news = !error_ && !overloaded;
@@ -148,13 +148,13 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
     last_output_ = Clock::now();
     const Error error = error_.value_or(internal::MakeError(
         ErrorCode::kDeadline, ErrorClass::kNotExecuted, "no node has answered the watch in time"));
-    if (respond_ && !is_event_source_) return Respond(ErrorReply(error));
+    if (respond_ && !is_event_source_) return Respond(gateway::ErrorReply(error));
     if (respond_) {
       HttpReply reply = StreamReply();
-      reply.body = TroubleEvent(options_.from, ToString(error));
+      reply.body = gateway::TroubleEvent(options_.from, ToString(error));
       return Respond(std::move(reply));
     }
-    if (send_) Emit({.bytes = TroubleEvent(options_.from, ToString(error))});
+    if (send_) Emit({.bytes = gateway::TroubleEvent(options_.from, ToString(error))});
   }
 
   HttpReply StreamReply() {
@@ -183,10 +183,10 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
     unsent_ = std::move(chunk);
   }
 
-  std::shared_ptr<UserClient> user_client_;  // until the hub is known
+  std::shared_ptr<gateway::UserClient> user_client_;  // until the hub is known
   const std::shared_ptr<std::size_t> streams_of_user_;
   const std::shared_ptr<memory::Account> account_;
-  std::shared_ptr<WatchHub> hub_;
+  std::shared_ptr<gateway::WatchHub> hub_;
   const Range range_;
   WatchOptions options_;
   const bool is_event_source_;
@@ -206,7 +206,7 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
 void Watch(const Exchange& exchange) {
   const Parameters& parameters = exchange.parameters;
   const auto reject = [&](const std::string& reason) {
-    exchange.respond(ErrorReply(400, "INVALID", reason));
+    exchange.respond(gateway::ErrorReply(400, "INVALID", reason));
   };
   const bool is_range = parameters.prefix || parameters.from_key || parameters.to;
   if (parameters.keys.size() > 1 || (!parameters.keys.empty() && is_range)) {

@@ -106,6 +106,6 @@ add_executable(quorated main.cc)
 quorate_use_jemalloc(quorated)
 # cmake/RareCode.cmake explains the order.
 target_link_libraries(quorated PRIVATE
-  quorate_server quorate_etcd_api quorate_etcd_json quorate_etcd_proto quorate_http_api quorate_format quorate_client quorate_tls
+  quorate_server quorate_etcd_api quorate_etcd_json quorate_etcd_proto quorate_gateway quorate_http_api quorate_format quorate_client quorate_tls
   quorate_peer_codec quorate_node quorate_state quorate_commands quorate_log quorate_files quorate_raft quorate_proto
   quorate_memory quorate_base RocksDB::rocksdb)

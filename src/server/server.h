@@ -23,7 +23,7 @@
 
 #include "client/tls/pipe_listener.h"
 #include "src/etcd_api/dev_history.h"
-#include "src/http_api/health/forwarding_probe.h"
+#include "src/gateway/health/forwarding_probe.h"
 #include "src/memory/pool.h"
 #include "src/node/replica.h"
 #include "src/server/config/options.h"
@@ -131,7 +131,7 @@ class Server final : private Host {
   const TransportSecurity etcd_security_;  // off unless the etcd port has its own certificate
   const raft::Time started_;
   const memory::Pools pools_;
-  http_api::CallInbox call_inbox_;  // outlives the calls of both gateways
+  gateway::CallInbox call_inbox_;  // outlives the calls of both gateways
   Loop loop_;
   SignalHandler signals_{loop_.io(), log_};
   StartupProgress progress_;
@@ -144,7 +144,7 @@ class Server final : private Host {
   ClientAddresses http_urls_;
   const std::shared_ptr<ForwardingTable> forwarding_ = std::make_shared<ForwardingTable>();
   EtcdUrls etcd_urls_;
-  std::unique_ptr<http_api::ForwardingProbe>
+  std::unique_ptr<gateway::ForwardingProbe>
       forwarding_probe_;  // null without --http-api and --etcd-addr
   HttpServer http_;
   const std::unique_ptr<EtcdPort> etcd_;  // null if that port is off

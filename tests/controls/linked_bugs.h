@@ -3,7 +3,7 @@
 #pragma once
 
 #include "quorate/level.h"
-#include "src/http_api/message/message.h"
+#include "src/gateway/message/message.h"
 
 namespace quorate {
 

@@ -2,7 +2,7 @@
 #include <functional>
 #include <utility>
 
-#include "src/http_api/message/message.h"
+#include "src/gateway/message/message.h"
 #include "src/memory/pool.h"
 #include "tests/controls/linked_bugs.h"
 

@@ -1,4 +1,4 @@
-"""etcd's JSON API on a real node. tests/unit/etcd/gateway_test.cc covers the conversion of messages."""
+"""etcd's JSON API on a real node. tests/unit/etcd/json_api_test.cc covers the conversion of messages."""
 
 import json
 import socket

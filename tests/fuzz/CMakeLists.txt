@@ -37,7 +37,7 @@ if(QUORATE_FUZZ)
       client/call/commands.cc client/call/call_trace.cc client/call/plain_transaction.cc
       client/types/level.cc client/types/result.cc client/types/seen.cc client/types/sign_in.cc client/types/token.cc
       client/tls/certificate.cc src/format/arguments.cc src/format/escape.cc src/format/base64.cc
-      src/http_api/access_rules.cc src/http_api/host_names.cc src/http_api/message/message.cc src/http_api/parsing/parameters.cc)
+      src/gateway/access/access_rules.cc src/gateway/access/host_names.cc src/gateway/message/message.cc src/http_api/parsing/parameters.cc)
   list(TRANSFORM PARSERS PREPEND ${PROJECT_SOURCE_DIR}/)
   quorate_library(fuzz_parsers ${PARSERS})
   target_include_directories(fuzz_parsers PUBLIC ${PROJECT_SOURCE_DIR}/client/include)
@@ -55,7 +55,7 @@ quorate_fuzz(record ROUNDS 500000 LIBRARIES quorate_node)
 quorate_fuzz(command ROUNDS 20000 LIBRARIES quorate_commands quorate_proto
              SOURCES ${PROJECT_SOURCE_DIR}/tests/sim/state/model_keys.cc)
 if(QUORATE_FUZZ)
-  set(TRANSCODER src/etcd_api/gateway/json_reader.cc src/etcd_api/gateway/json_writer.cc src/etcd_api/gateway/schema.cc
+  set(TRANSCODER src/etcd_api/json/json_reader.cc src/etcd_api/json/json_writer.cc src/etcd_api/json/schema.cc
       src/format/base64.cc src/format/escape.cc)
   list(TRANSFORM TRANSCODER PREPEND ${PROJECT_SOURCE_DIR}/)
   quorate_fuzz(etcd_json LIBRARIES quorate_proto nlohmann_json::nlohmann_json OpenSSL::Crypto SOURCES ${TRANSCODER})

@@ -3,14 +3,14 @@
 #include <string>
 
 #include "base/assert.h"
-#include "src/etcd_api/gateway/json_reader.h"
-#include "src/etcd_api/gateway/json_writer.h"
+#include "src/etcd_api/json/json_reader.h"
+#include "src/etcd_api/json/json_writer.h"
 #include "tests/fuzz/target.h"
 
 namespace quorate::fuzz {
 namespace {
 
-namespace gateway = etcd_api::gateway;
+namespace json = etcd_api::json;
 
 constexpr std::array<std::array<std::string_view, 2>, 6> kExamples = {{
     {"PutRequest", R"({"key":"YQ==","value":"-_8\n","lease":-5,"prevKv":true,"x":[{"y":null}]})"},
@@ -22,16 +22,16 @@ constexpr std::array<std::array<std::string_view, 2>, 6> kExamples = {{
     {"AlarmRequest", R"({"action":-1,"memberID":18446744073709551615,"alarm":"NOSPACE"})"},
 }};
 
-std::string ToJson(const gateway::MessageType& type, std::string_view message) {
+std::string ToJson(const json::MessageType& type, std::string_view message) {
   std::string json;
-  gateway::AppendJsonMessage(json, type, message);
+  json::AppendJsonMessage(json, type, message);
   return json;
 }
 
-void CheckRoundTrip(const gateway::MessageType& type, std::string_view message) {
+void CheckRoundTrip(const json::MessageType& type, std::string_view message) {
   const std::string json = ToJson(type, message);
   std::string_view rest = json;
-  const auto again = gateway::ReadJsonMessage(type, rest);
+  const auto again = json::ReadJsonMessage(type, rest);
   QUORATE_ASSERT(again && rest.empty(), "written JSON can be read");
   QUORATE_ASSERT(ToJson(type, *again) == json, "written JSON has the same meaning");
 }
@@ -41,10 +41,10 @@ void CheckRoundTrip(const gateway::MessageType& type, std::string_view message) 
 void RunOne(std::string_view input) {
   if (input.empty()) return;
   const auto& example = kExamples[static_cast<unsigned char>(input.front()) % kExamples.size()];
-  const gateway::MessageType& type = *gateway::FindMessageType(example[0]);
+  const json::MessageType& type = *json::FindMessageType(example[0]);
   for (std::string_view body = input.substr(1); !body.empty();) {
     const std::size_t before = body.size();
-    const auto message = gateway::ReadJsonMessage(type, body);
+    const auto message = json::ReadJsonMessage(type, body);
     if (!message) {
       QUORATE_ASSERT(!message.error().empty() && message.error().size() < 200,
                      "an error has a short message");

@@ -5,7 +5,7 @@
 
 #include "base/assert.h"
 #include "client/tls/certificate.h"
-#include "src/http_api/access_rules.h"
+#include "src/gateway/access/access_rules.h"
 #include "src/http_api/parsing/parameters.h"
 #include "tests/fuzz/target.h"
 
@@ -31,13 +31,12 @@ void ReadQuery(const HttpRequest& request) {
 
 void Admit(HttpRequest request) {
   request.remote_address = boost::asio::ip::make_address("192.0.2.1");
-  QUORATE_ASSERT(!http_api::ValidateAccess(request, {}), "no field opens /v1/ to others");
-  static_cast<void>(
-      http_api::ValidateAccess(request, {.allow_remote = true, .host_names = {"db"}}));
-  const auto plain = http_api::CredentialsOf(request);
+  QUORATE_ASSERT(!gateway::ValidateAccess(request, {}), "no field opens /v1/ to others");
+  static_cast<void>(gateway::ValidateAccess(request, {.allow_remote = true, .host_names = {"db"}}));
+  const auto plain = gateway::CredentialsOf(request);
   QUORATE_ASSERT(!plain || plain->secret.empty(), "a secret is taken over TLS only");
   request.secure = true;
-  const auto who = http_api::CredentialsOf(request);
+  const auto who = gateway::CredentialsOf(request);
   QUORATE_ASSERT(!who || who->user == "?" || (!who->user.empty() && !who->secret.empty()),
                  "without a certificate one is nobody, or has a secret to be checked");
 }

@@ -20,6 +20,7 @@ FLAGS = "src/flags"
 FORMAT = "src/format"
 DIAGNOSIS = "src/diagnosis"
 MEMORY = "src/memory"
+GATEWAY = "src/gateway"
 ETCD_ACCESS = "src/etcd_access"
 STORAGE = {"storage/files", "storage/log", "storage/state"}
 # The components that each component may include. A file belongs to the longest matching folder. Tests may use everything.
@@ -38,7 +39,8 @@ MAY_USE = {
     "storage/log": {"base", "raft", WIRE},
     "storage/state": {"base", "raft", COMMON, WIRE},
     "src/node": {"base", "raft", *STORAGE, COMMON, WIRE},
-    "src/http_api": {MEMORY, FORMAT, DIAGNOSIS, "client", COMMON},
+    GATEWAY: {"base", MEMORY, FORMAT, "client", COMMON},
+    "src/http_api": {GATEWAY, MEMORY, FORMAT, DIAGNOSIS, "client", COMMON},
     ETCD_ACCESS: {"base", FORMAT, "client", COMMON, WIRE, TLS},
     "src/etcd_format": {"base", COMMON},
     "src/etcd_api": {
@@ -46,7 +48,7 @@ MAY_USE = {
         "src/etcd_format",
         ETCD_ACCESS,
         MEMORY,
-        "src/http_api",
+        GATEWAY,
         FORMAT,
         "client",
         COMMON,
@@ -62,6 +64,7 @@ MAY_USE = {
         "raft",
         *STORAGE,
         "src/node",
+        GATEWAY,
         "src/http_api",
         "src/etcd_api",
         COMMON,
@@ -97,8 +100,9 @@ LAYERS = {
     "client": "include retry|types call net operations core recipes . testing",
     "storage/state": ". allowance|env|memory|history ranges|tombstones|values access|global commands watch db",
     "src/node": "read host data_dir apply snapshot|write expiry|recovery repair log .",
-    "src/http_api": "message health|parsing|sharing . console",
-    "src/etcd_api": "proto rpc auth|cluster|gateway|kv|lease|snapshot watch concurrency .",
+    GATEWAY: "message access|health|sharing clients",
+    "src/http_api": "parsing . console",
+    "src/etcd_api": "proto rpc auth|cluster|json|kv|lease|snapshot watch concurrency .",
     "src/server": "proto protocol|util net scheduler|sessions|watch auth|global peer leader_transfer|metrics tracing rpc "
     "reads|writes clients service config status startup http http2 etcd lifecycle .",
     "tools": "common .|auth|backup|bench|cluster|doctor|import|kv|trace|verify export",

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "src/etcd_api/auth/token.h"
-#include "src/http_api/access_rules.h"
+#include "src/gateway/access/access_rules.h"
 
 namespace quorate::etcd_api {
 namespace {
@@ -21,14 +21,14 @@ std::chrono::sys_seconds WallClockSeconds() {
 std::string_view TokenOf(const HttpRequest& request) {
   constexpr std::string_view kBearer = "Bearer ";
   std::string_view token = request.Header("token");
-  if (token.empty() && !http_api::HasBasicAuthorization(request)) {
+  if (token.empty() && !gateway::HasBasicAuthorization(request)) {
     token = request.Header("Authorization");
   }
   return token.starts_with(kBearer) ? token.substr(kBearer.size()) : token;
 }
 
 Callers::Identity IdentifyWithoutToken(const HttpRequest& request) {
-  if (auto credentials = http_api::CredentialsOf(request)) return *std::move(credentials);
+  if (auto credentials = gateway::CredentialsOf(request)) return *std::move(credentials);
   if (!request.secure) return tl::make_unexpected(PlaintextCredentialsStatus());
   return tl::make_unexpected(WrongPasswordStatus("the Authorization header is malformed"));
 }
@@ -53,7 +53,7 @@ Status TooManyPasswordsStatus() {
 }
 
 Callers::Callers(const Node& node, Client& own)
-    : supports_users_(http_api::SupportsUsers(node.client_options)),
+    : supports_users_(gateway::SupportsUsers(node.client_options)),
       tokens_(node),
       access_read_([&node, &own](SharedRead<Access>::Done done) {
         own.AsyncReadAccess({.timeout = kAccessReadTimeout, .node = node.id}, std::move(done));
@@ -116,7 +116,7 @@ void Callers::ReadAccess(SharedRead<Access>::Done done) {
 
 // As in etcd, a token is ignored while access control is off.
 Callers::Identity Callers::VerifyToken(const HttpRequest& request, std::string_view token) {
-  if (!enforced_) return http_api::CertificateCredentialsOf(request);
+  if (!enforced_) return gateway::CertificateCredentialsOf(request);
   if (!request.secure) return tl::make_unexpected(PlaintextCredentialsStatus());
   const auto claims = ParseToken(token);
   const auto key = claims ? token_keys_.find(claims->user) : token_keys_.end();

@@ -16,7 +16,7 @@
 #include "src/etcd_api/rpc/node.h"
 #include "src/etcd_api/rpc/shared_read.h"
 #include "src/etcd_api/rpc/status.h"
-#include "src/http_api/message/message.h"
+#include "src/gateway/message/message.h"
 
 namespace quorate::etcd_api {
 

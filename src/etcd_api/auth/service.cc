@@ -36,7 +36,7 @@ void ReplyWithToken(TokenAuthority& tokens, const Exchange& exchange, const Acce
 }
 
 // The node checks the password in its handshake, so the lockout of wrong guesses applies.
-void CheckPassword(TokenAuthority& tokens, http_api::ClientPool& clients,
+void CheckPassword(TokenAuthority& tokens, gateway::ClientPool& clients,
                    const ExchangePtr& exchange, const SignIn& credentials) {
   const HttpRequest& request = exchange->call->request();
   if (!request.secure) return exchange->Fail(PlaintextCredentialsStatus());
@@ -62,7 +62,7 @@ void CheckPassword(TokenAuthority& tokens, http_api::ClientPool& clients,
   });
 }
 
-void ServeAuthenticate(Callers& callers, http_api::ClientPool& clients, const ExchangePtr& exchange,
+void ServeAuthenticate(Callers& callers, gateway::ClientPool& clients, const ExchangePtr& exchange,
                        const pb::AuthenticateRequest& request) {
   // Older releases of etcd accept longer passwords, of which bcrypt uses only 72 bytes.
   const SignIn credentials{.user = request.name(),
@@ -93,7 +93,7 @@ void ServeAuthStatus(Callers& callers, const ExchangePtr& exchange) {
 
 }  // namespace
 
-void AddAuthMethods(Callers& callers, http_api::ClientPool& clients, MethodTable& table) {
+void AddAuthMethods(Callers& callers, gateway::ClientPool& clients, MethodTable& table) {
   table.AddUnary<pb::AuthenticateRequest>(
       "/etcdserverpb.Auth/Authenticate",
       [&callers, &clients](const ExchangePtr& exchange, const pb::AuthenticateRequest& request) {

@@ -5,7 +5,7 @@
 namespace quorate::etcd_api::kv {
 
 void PageQueue::Read(Page page) {
-  const http_api::UserClient* const user = page.exchange->user.get();
+  const gateway::UserClient* const user = page.exchange->user.get();
   Lane& lane = lanes_[user];
   if (lane.scanner == nullptr) lane.scanner = user->scanners->Acquire();
   const auto [pages, is_new] = lane.waiting.try_emplace(page.exchange->call->request().usage.get());
@@ -28,7 +28,7 @@ PageQueue::Page PageQueue::TakeNext(Lane& lane) {
   return page;
 }
 
-void PageQueue::StartWaiting(const http_api::UserClient* user) {
+void PageQueue::StartWaiting(const gateway::UserClient* user) {
   Lane& lane = lanes_.at(user);
   while (lane.running < running_per_user_ && !lane.turns.empty()) {
     Page page = TakeNext(lane);

@@ -31,17 +31,17 @@ class PageQueue : public std::enable_shared_from_this<PageQueue> {
 
  private:
   struct Lane {
-    std::shared_ptr<http_api::Scanner> scanner;
+    std::shared_ptr<gateway::Scanner> scanner;
     std::map<const ConnectionUsage*, std::deque<Page>> waiting;
     std::deque<const ConnectionUsage*> turns;  // the keys of `waiting`
     std::size_t running = 0;
   };
 
   static Page TakeNext(Lane& lane);
-  void StartWaiting(const http_api::UserClient* user);
+  void StartWaiting(const gateway::UserClient* user);
 
   const std::size_t running_per_user_;
-  std::map<const http_api::UserClient*, Lane> lanes_;  // of the users that have pages
+  std::map<const gateway::UserClient*, Lane> lanes_;  // of the users that have pages
 };
 
 }  // namespace quorate::etcd_api::kv

@@ -185,7 +185,7 @@ void Execution::Get(const Part& part) {
   const bool has_fallback = view_->leader != 0 && view_->leader != node;
   if (has_fallback) options.timeout = std::min(options.timeout, kMaxWaitForEntry);
   if (const auto keys = BatchFrom(part); keys.size() > 1) return Prefetch(keys, options);
-  exchange_.user->For(http_api::Lane::kLocal)
+  exchange_.user->For(gateway::Lane::kLocal)
       ->client.AsyncGet(part.keys.first, options,
                         [self = shared_from_this(), has_fallback](Result<GetReply> reply) {
                           if (reply || !has_fallback) return self->OnGet(reply);
@@ -217,7 +217,7 @@ void Execution::Prefetch(const std::vector<std::string>& keys, const ReadOptions
     }
     Continue();
   };
-  exchange_.user->For(http_api::Lane::kLocal)->client.AsyncMultiGet(keys, options, std::move(keep));
+  exchange_.user->For(gateway::Lane::kLocal)->client.AsyncMultiGet(keys, options, std::move(keep));
 }
 
 void Execution::OnGet(Result<GetReply>& reply) {

@@ -134,7 +134,7 @@ Client& WritingTxn::BeginAttempt() {
   if (defer_ == Defer::kNothing) ++lists_->txns_with_values;
   const bool in_burst = MayReturnValues(request_, defer_) &&
                         ++lists_->replies_with_values[caller_] > kMaxSharedRepliesWithValues;
-  return in_burst ? exchange_->user->For(http_api::Lane::kBulk)->client : exchange_->client();
+  return in_burst ? exchange_->user->For(gateway::Lane::kBulk)->client : exchange_->client();
 }
 
 void WritingTxn::EndAttempt() {
@@ -180,7 +180,7 @@ void WritingTxn::OnResultTooLarge(std::size_t bytes) {
   if (bytes > exchange_->MaxResponseBytes() && !CanBeShortened(request_)) {
     return exchange_->Fail(exchange_->ResponseTooLargeStatus());
   }
-  Repeat(http_api::Permit::WithMargin(bytes));
+  Repeat(gateway::Permit::WithMargin(bytes));
 }
 
 void WritingTxn::Repeat(std::size_t bytes) {

@@ -12,7 +12,7 @@
 
 #include "src/etcd_api/rpc/pieces.h"
 #include "src/etcd_api/rpc/status.h"
-#include "src/http_api/message/message.h"
+#include "src/gateway/message/message.h"
 #include "src/memory/account.h"
 #include "src/memory/payload.h"
 

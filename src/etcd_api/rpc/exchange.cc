@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "client/call/cancellation.h"
-#include "src/http_api/access_rules.h"
-#include "src/http_api/message/replies.h"
+#include "src/gateway/access/access_rules.h"
+#include "src/gateway/message/replies.h"
 
 namespace quorate::etcd_api {
 namespace {
@@ -17,7 +17,7 @@ constexpr std::chrono::milliseconds kMaxNativeTimeout{7'000};  // etcd's default
 // deadline, or the caller would never learn the cause.
 constexpr std::chrono::milliseconds kMaxReplyMargin{250};
 
-// The headers of http_api::AddHeaders(), in the lower case that HTTP/2 requires.
+// The headers of gateway::AddHeaders(), in the lower case that HTTP/2 requires.
 constexpr std::array<std::string_view, 10> kCertificateMetadata = {
     "quorate-term",  "quorate-node",        "quorate-applied-index", "quorate-age-ms",
     "quorate-lag",   "quorate-basis",       "quorate-fresh-index",   "quorate-waited-ms",
@@ -29,11 +29,11 @@ std::chrono::milliseconds UsableTimeUntil(Call::Clock::time_point deadline) {
   return std::max(left - std::min(left / 10, kMaxReplyMargin), std::chrono::milliseconds(1));
 }
 
-http_api::Permit::Done WhenPermitted(const Exchange& exchange, std::function<void()> next) {
-  return [&exchange, next = std::move(next)](http_api::Permit::Outcome outcome) {
+gateway::Permit::Done WhenPermitted(const Exchange& exchange, std::function<void()> next) {
+  return [&exchange, next = std::move(next)](gateway::Permit::Outcome outcome) {
     if (exchange.call->ended()) return exchange.permit.LeaveLane();
-    if (outcome == http_api::Permit::Outcome::kGranted) return next();
-    if (outcome == http_api::Permit::Outcome::kNoMemory) return exchange.Fail(NoMemoryStatus());
+    if (outcome == gateway::Permit::Outcome::kGranted) return next();
+    if (outcome == gateway::Permit::Outcome::kNoMemory) return exchange.Fail(NoMemoryStatus());
     exchange.Fail(EtcdError(Code::kResourceExhausted, "too many requests",
                             "the call waited too long behind others of its kind. Send fewer at "
                             "once, and read their responses"));
@@ -68,7 +68,7 @@ void Exchange::Repeat(std::size_t bytes, std::function<void()> next) const {
 // With half as much again, all attempts together read three times the response. The largest
 // responses take smaller steps, because that much more memory may never be free.
 std::size_t Exchange::WithRoomToGrow(std::size_t bytes) const {
-  return std::max(http_api::Permit::WithMargin(bytes),
+  return std::max(gateway::Permit::WithMargin(bytes),
                   std::min(bytes + bytes / 2, MaxResponseBytes() / 2));
 }
 
@@ -91,7 +91,7 @@ void Exchange::SetHeader(std::uint64_t revision, pb::ResponseHeader& header) con
 void Exchange::AddCertificate(const Certificate& certificate, const Token& token) const {
   if (!requested_level) return;
   HttpReply reply;
-  http_api::AddHeaders(reply, certificate, token);
+  gateway::AddHeaders(reply, certificate, token);
   for (auto& [name, value] : reply.headers) {
     const auto lower = std::ranges::find(kCertificateMetadata, ToLowerCase(name));
     if (lower != kCertificateMetadata.end()) call->AddHeader(*lower, std::move(value));
@@ -142,7 +142,7 @@ void Exchange::Fail(const Error& error) const {
   if (!denied || !error.unauthenticated()) return Fail(ToStatus(error));
   if (user->on_denied) user->on_denied();
   const HttpRequest& request = call->request();
-  if (http_api::HasBasicAuthorization(request)) return Fail(WrongPasswordStatus(ToString(error)));
+  if (gateway::HasBasicAuthorization(request)) return Fail(WrongPasswordStatus(ToString(error)));
   // As in etcd, a certificate identifies its holder even if no user has that name.
   if (!request.user.empty() && error.cause == ErrorCause::kAuthenticationRequired) {
     return Fail(EtcdError(Code::kPermissionDenied, "permission denied", ToString(error)));

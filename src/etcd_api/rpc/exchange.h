@@ -15,8 +15,8 @@
 #include "src/etcd_api/rpc/call.h"
 #include "src/etcd_api/rpc/key_space.h"
 #include "src/etcd_api/rpc/node.h"
-#include "src/http_api/sharing/permit.h"
-#include "src/http_api/user_client.h"
+#include "src/gateway/clients/user_client.h"
+#include "src/gateway/sharing/permit.h"
 
 namespace quorate::etcd_api {
 
@@ -24,20 +24,20 @@ struct Exchange {
   const Node& node;
   std::shared_ptr<Call> call;
   // Has the caller's permissions and quotas. It is shared by all calls of one user.
-  std::shared_ptr<http_api::UserClient> user;
+  std::shared_ptr<gateway::UserClient> user;
   std::shared_ptr<const KeySpace> keys;  // null for methods that do not need history
   std::string request_id;
   std::optional<Level> requested_level{};  // from the metadata `quorate-read`
   bool requires_leader = false;            // from the metadata `hasleader`
   // A call with one request gets its lane and its first reservation in queued_call.h.
-  mutable http_api::Permit permit{node.loop, call->request()};
+  mutable gateway::Permit permit{node.loop, call->request()};
   Level strong_level = kStrong;  // makes a read linearizable; a token once it has been confirmed
   Cancellation cancellation = Cancellation::Make();  // of the native calls that use options()
 
   bool is_confirmed() const { return strong_level.token.has_value(); }
   Client& client() const { return user->For(permit.plan().lane)->client; }
   // The client for reads that wait for changes.
-  Client& watch_client() const { return user->For(http_api::Lane::kWatch)->client; }
+  Client& watch_client() const { return user->For(gateway::Lane::kWatch)->client; }
 
   // The size of the largest response, which the memory for clients may limit.
   std::size_t MaxResponseBytes() const;
@@ -66,15 +66,14 @@ struct Exchange {
   // The size to reserve for a response that was dropped at `bytes`, before it was complete.
   std::size_t WithRoomToGrow(std::size_t bytes) const;
   [[nodiscard]] bool TryReserve(std::size_t bytes) const {
-    return bytes <= http_api::Permit::kIncludedBytes ||
-           permit.TryReserve(call->MemoryToSend(bytes));
+    return bytes <= gateway::Permit::kIncludedBytes || permit.TryReserve(call->MemoryToSend(bytes));
   }
   // Returns true if the call has memory for a message of this size. Otherwise the caller must drop
   // its result, and `again` produces it anew.
   template <typename Again>
   [[nodiscard]] bool ReserveOrRepeat(std::size_t bytes, Again again) const {
     if (TryReserve(bytes)) return true;
-    Repeat(http_api::Permit::WithMargin(bytes), std::move(again));
+    Repeat(gateway::Permit::WithMargin(bytes), std::move(again));
     return false;
   }
 

@@ -15,7 +15,7 @@
 #include "quorate/options.h"
 #include "src/etcd_api/rpc/reported_state.h"
 #include "src/etcd_api/rpc/version.h"
-#include "src/http_api/message/call_inbox.h"
+#include "src/gateway/message/call_inbox.h"
 #include "src/memory/pool.h"
 
 namespace quorate::tls {
@@ -62,7 +62,7 @@ struct Node {
   // The native keys under global prefixes, or null. It may lag, so it only predicts which reads are
   // local. The node checks each read itself.
   std::shared_ptr<const KeySet> global_keys{};
-  http_api::CallInbox* call_inbox = nullptr;
+  gateway::CallInbox* call_inbox = nullptr;
   mutable ReportedState reported{};
 };
 

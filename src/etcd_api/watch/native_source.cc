@@ -247,7 +247,7 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
   }
 
   const Node& node_;
-  const std::shared_ptr<http_api::UserClient> user_;
+  const std::shared_ptr<gateway::UserClient> user_;
   const std::shared_ptr<const KeySpace> keys_;
   const std::chrono::milliseconds bound_;
   const std::shared_ptr<SilentMembers> silent_ = std::make_shared<SilentMembers>();

@@ -16,7 +16,7 @@ constexpr std::chrono::seconds kSilentMemberPause{5};
 
 class MemberInquiry : public std::enable_shared_from_this<MemberInquiry> {
  public:
-  MemberInquiry(const Node& node, std::shared_ptr<http_api::UserClient> user,
+  MemberInquiry(const Node& node, std::shared_ptr<gateway::UserClient> user,
                 std::shared_ptr<SilentMembers> silent, QuietRange quiet, UnchangedCallback done)
       : node_(node),
         user_(std::move(user)),
@@ -89,7 +89,7 @@ class MemberInquiry : public std::enable_shared_from_this<MemberInquiry> {
   }
 
   const Node& node_;
-  const std::shared_ptr<http_api::UserClient> user_;
+  const std::shared_ptr<gateway::UserClient> user_;
   const std::shared_ptr<SilentMembers> silent_;
   const QuietRange quiet_;
   UnchangedCallback done_;
@@ -100,7 +100,7 @@ class MemberInquiry : public std::enable_shared_from_this<MemberInquiry> {
 
 }  // namespace
 
-void AskOtherMembers(const Node& node, std::shared_ptr<http_api::UserClient> user,
+void AskOtherMembers(const Node& node, std::shared_ptr<gateway::UserClient> user,
                      std::shared_ptr<SilentMembers> silent, QuietRange quiet,
                      UnchangedCallback done) {
   std::make_shared<MemberInquiry>(node, std::move(user), std::move(silent), std::move(quiet),

@@ -26,7 +26,7 @@ using SilentMembers = std::map<std::uint64_t, Clock::time_point>;
 
 // Asks all connected members that are not `silent` at once, as `user`. Calls `done` once, later,
 // with the first answer that passes the quiet range's position, or after at most a second.
-void AskOtherMembers(const Node& node, std::shared_ptr<http_api::UserClient> user,
+void AskOtherMembers(const Node& node, std::shared_ptr<gateway::UserClient> user,
                      std::shared_ptr<SilentMembers> silent, QuietRange quiet,
                      UnchangedCallback done);
 

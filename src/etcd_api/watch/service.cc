@@ -48,7 +48,7 @@ class Service : public std::enable_shared_from_this<Service> {
 
  private:
   // A hub owns its client, so the address of a client is not reused while its hub exists.
-  using HubKey = std::pair<const http_api::UserClient*, std::string>;
+  using HubKey = std::pair<const gateway::UserClient*, std::string>;
 
   std::shared_ptr<Hub> HubOf(const Exchange& exchange) {
     std::weak_ptr<Hub>& known = hubs_[{exchange.user.get(), exchange.keys->prefix()}];

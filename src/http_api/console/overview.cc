@@ -10,7 +10,7 @@
 #include "src/diagnosis/incidents.h"
 #include "src/format/request_groups.h"
 #include "src/format/status.h"
-#include "src/http_api/message/replies.h"
+#include "src/gateway/message/replies.h"
 
 namespace quorate::http_api {
 namespace {
@@ -158,7 +158,7 @@ std::string FormatOverview(const ClusterData& data, std::size_t seconds) {
     json["requests"] = RequestGroupsJson(data.requests);
   }
   if (!data.global.is_null()) json["global"] = data.global;
-  return ToJsonLine(json);
+  return gateway::ToJsonLine(json);
 }
 
 }  // namespace quorate::http_api

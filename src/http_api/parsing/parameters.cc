@@ -7,7 +7,7 @@
 #include "client/common/hex.h"
 #include "client/types/level.h"
 #include "src/format/arguments.h"
-#include "src/http_api/message/message.h"
+#include "src/gateway/message/message.h"
 
 namespace quorate::http_api {
 namespace {

@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "src/http_api/message/replies.h"
+#include "src/gateway/message/replies.h"
 
 namespace quorate::http_api {
 namespace {
@@ -123,9 +123,10 @@ std::optional<HttpReply> EvaluateForRead(const Preconditions& preconditions,
     return revision ? list.Matches(*revision) : list.any;
   };
   if (preconditions.match && !matches(*preconditions.match)) {
-    return ErrorReply(412, "COMPARE_FAILED",
-                      revision ? "the key's ETag is not in If-Match"
-                               : "If-Match cannot match, because only a single key has an ETag");
+    return gateway::ErrorReply(
+        412, "COMPARE_FAILED",
+        revision ? "the key's ETag is not in If-Match"
+                 : "If-Match cannot match, because only a single key has an ETag");
   }
   if (preconditions.none_match && matches(*preconditions.none_match)) {
     return HttpReply{.status = 304, .content_type = {}};

@@ -9,7 +9,7 @@
 
 #include "client/common/parse.h"
 #include "client/common/validation.h"
-#include "src/http_api/message/message.h"
+#include "src/gateway/message/message.h"
 
 namespace quorate::http_api {
 

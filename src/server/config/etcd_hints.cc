@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <array>
 
-#include "src/http_api/message/message.h"
+#include "src/gateway/message/message.h"
 
 namespace quorate::server {
 namespace {

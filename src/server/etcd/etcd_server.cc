@@ -7,7 +7,7 @@
 
 #include "src/etcd_api/api.h"
 #include "src/etcd_api/rpc/method_traits.h"
-#include "src/http_api/message/replies.h"
+#include "src/gateway/message/replies.h"
 #include "src/server/http/connection_shares.h"
 #include "src/server/http/http_server.h"
 #include "src/server/http2/handler.h"
@@ -49,7 +49,7 @@ class EtcdServer::Impl final : public Http2Handler {
   }
   HttpReply ErrorReply(unsigned status, std::string_view code,
                        const std::string& message) const override {
-    return http_api::ErrorReply(status, code, message);
+    return gateway::ErrorReply(status, code, message);
   }
 
   EtcdApi* api = nullptr;

@@ -9,7 +9,7 @@
 #include <string>
 
 #include "base/result.h"
-#include "src/http_api/message/load.h"
+#include "src/gateway/message/load.h"
 #include "src/server/net/listener.h"
 #include "src/server/net/transport_security.h"
 #include "src/server/util/logger.h"
@@ -34,7 +34,7 @@ class EtcdServer {
 
   // See HttpServer::ObserveTlsRejections().
   void ObserveTlsRejections(std::function<void(std::string)> observer);
-  // `api` must exist until Stop() has returned. `has_users` is as in http_api::AccessRules.
+  // `api` must exist until Stop() has returned. `has_users` is as in gateway::AccessRules.
   storage::Status Start(std::unique_ptr<Listener> listener, const TransportSecurity& security,
                         EtcdApi& api, std::shared_ptr<const std::atomic<bool>> has_users = nullptr);
   // Ends the open streams, waits up to 500 ms for watches and other calls, and joins the thread.

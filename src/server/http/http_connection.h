@@ -12,8 +12,8 @@
 
 #include "client/common/validation.h"
 #include "client/tls/stream.h"
-#include "src/http_api/message/load.h"
-#include "src/http_api/message/message.h"
+#include "src/gateway/message/load.h"
+#include "src/gateway/message/message.h"
 #include "src/server/http/departure_probe.h"
 #include "src/server/http/handshake_queue.h"
 #include "src/server/http/http_profile.h"

@@ -9,8 +9,8 @@
 #include <string>
 
 #include "client/tls/stream.h"
+#include "src/gateway/message/message.h"
 #include "src/http_api/api.h"
-#include "src/http_api/message/message.h"
 #include "src/server/http/http_limits.h"
 #include "src/server/http/port_connection.h"
 #include "src/server/net/transport_security.h"

@@ -8,7 +8,7 @@
 
 #include "base/json_text.h"
 #include "src/format/status.h"
-#include "src/http_api/host_names.h"
+#include "src/gateway/access/host_names.h"
 #include "src/http_api/parsing/preconditions.h"
 #include "src/node/replica.h"
 #include "src/server/config/options.h"
@@ -72,10 +72,10 @@ std::set<std::string> OwnHostNames(const ServerOptions& options) {
   for (const std::string& name :
        {boost::asio::ip::host_name(), options.http_address.host, options.client_address.host,
         options.advertised_client_address.host, options.peer_address.host}) {
-    names.insert(http_api::NormalizeHostName(name));
+    names.insert(gateway::NormalizeHostName(name));
   }
   if (const auto& url = options.advertised_http) {
-    names.insert(http_api::NormalizeHostName(url->address.host));
+    names.insert(gateway::NormalizeHostName(url->address.host));
   }
   return names;
 }
@@ -117,14 +117,14 @@ bool IsPublicPath(std::string_view path) {
 // All other paths need a viewer: a caller whose address and host name /v1/ accepts. The origin is
 // not checked, so that other sites can link to the console.
 Validation<const char*> ValidateViewer(const HttpRequest& request,
-                                       const http_api::AccessRules& rules) {
-  if (!http_api::IsAllowedAddress(request.remote_address, rules)) {
+                                       const gateway::AccessRules& rules) {
+  if (!gateway::IsAllowedAddress(request.remote_address, rules)) {
     return tl::make_unexpected(
         "other machines get only /metrics, /healthz, /readyz and /status. For the console and the "
         "node documents, use a loopback address such as 127.0.0.1, or start the node with "
         "--http-api");
   }
-  return http_api::ValidateHostHeader(request, rules);
+  return gateway::ValidateHostHeader(request, rules);
 }
 
 // `reply` calls `done`, or passes it on, as its last step.
@@ -181,10 +181,10 @@ void HttpRouter::Route(const HttpRequest& request, HttpReplyCallback respond) {
   };
   auto render = request.path() == "/metrics" ? MetricsRenderer(request)
                                              : PageRenderer(request, viewer.has_value());
-  http_api::SendDocument(http_io_, request, std::move(render), std::move(finish), &load_);
+  gateway::SendDocument(http_io_, request, std::move(render), std::move(finish), &load_);
 }
 
-http_api::RenderDocument HttpRouter::PageRenderer(const HttpRequest& request, bool is_viewer) {
+gateway::RenderDocument HttpRouter::PageRenderer(const HttpRequest& request, bool is_viewer) {
   return [this, path = std::string(request.path()), user = request.user,
           is_viewer](HttpReplyCallback done) {
     if (auto file = PageFileReply(path)) return done(*std::move(file));
@@ -199,7 +199,7 @@ http_api::RenderDocument HttpRouter::PageRenderer(const HttpRequest& request, bo
 }
 
 // The replies take turns with the port's other work, because the page is large.
-http_api::RenderDocument HttpRouter::MetricsRenderer(const HttpRequest& request) {
+gateway::RenderDocument HttpRouter::MetricsRenderer(const HttpRequest& request) {
   return [this, account = request.account, usage = request.usage](HttpReplyCallback done) {
     metrics_.Get([this, account, usage,
                   done = std::move(done)](const std::shared_ptr<const HttpReply>& page) {

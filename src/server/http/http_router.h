@@ -13,10 +13,10 @@
 #include <utility>
 
 #include "client/common/validation.h"
+#include "src/gateway/message/message.h"
+#include "src/gateway/sharing/document.h"
+#include "src/gateway/sharing/shared_page.h"
 #include "src/http_api/api.h"
-#include "src/http_api/message/message.h"
-#include "src/http_api/sharing/document.h"
-#include "src/http_api/sharing/shared_page.h"
 #include "src/server/http/overview_feed.h"
 #include "src/server/peer/forwarding_table.h"
 
@@ -58,7 +58,7 @@ class HttpRouter {
 
   // The settings of the HTTP API, from which the etcd API derives its own. Thread-safe.
   const Options& client_options() const { return api_.client_options(); }
-  const http_api::AccessRules& access_rules() const { return api_.access_rules(); }
+  const gateway::AccessRules& access_rules() const { return api_.access_rules(); }
 
   // Enables the paths that need a running node. Before this call they return 503 with the startup
   // progress, while "/" and /healthz succeed. Event loop thread only.
@@ -71,8 +71,8 @@ class HttpRouter {
 
  private:
   // These run on the HTTP thread.
-  http_api::RenderDocument PageRenderer(const HttpRequest& request, bool is_viewer);
-  http_api::RenderDocument MetricsRenderer(const HttpRequest& request);
+  gateway::RenderDocument PageRenderer(const HttpRequest& request, bool is_viewer);
+  gateway::RenderDocument MetricsRenderer(const HttpRequest& request);
   void RenderMetrics(HttpReplyCallback done);
   // These run on the event loop thread.
   HttpReply ServePage(std::string_view path, const std::string& user, bool is_viewer) const;
@@ -87,10 +87,10 @@ class HttpRouter {
   boost::asio::io_context& loop_io_;
   boost::asio::io_context& http_io_;
   const StartupProgress& progress_;
-  HttpLoad& load_;                           // used by the HTTP thread
-  HttpApi api_;                              // used by the HTTP thread
-  http_api::SharedPage<HttpReply> metrics_;  // used by the HTTP thread
-  std::optional<Node> node_;                 // used by the event loop thread
+  HttpLoad& load_;                          // used by the HTTP thread
+  HttpApi api_;                             // used by the HTTP thread
+  gateway::SharedPage<HttpReply> metrics_;  // used by the HTTP thread
+  std::optional<Node> node_;                // used by the event loop thread
   // By visibility and user. Used by the event loop thread.
   std::map<std::pair<http_api::Visibility, std::string>, OverviewFeed> feeds_;
 };

@@ -9,9 +9,9 @@
 #include <utility>
 #include <vector>
 
+#include "src/gateway/message/replies.h"
 #include "src/http_api/api.h"
 #include "src/http_api/idempotency.h"
-#include "src/http_api/message/replies.h"
 #include "src/server/http/connection_shares.h"
 #include "src/server/http/http_limits.h"
 #include "src/server/util/clock.h"
@@ -229,7 +229,7 @@ Validation<const char*> HttpServer::ValidateAccess(const tls::Stream& stream,
 Validation<HttpReply> HttpServer::ValidateHeader(const HttpConnection& connection, bool has_body) {
   const HttpRequest& request = connection.request();
   if (auto valid = ValidateAccess(connection.stream(), request); !valid) {
-    return tl::make_unexpected(http_api::ErrorReply(403, "FORBIDDEN", valid.error()));
+    return tl::make_unexpected(gateway::ErrorReply(403, "FORBIDDEN", valid.error()));
   }
   return has_body ? validate_body_(request) : Validation<HttpReply>();
 }
@@ -274,7 +274,7 @@ tl::unexpected<HttpReply> HttpServer::RejectOverLimit(const HttpConnection& conn
                                                       const std::string& reason) {
   load_.CountRejection(limit);
   LogRejection(connection.request(), reason);
-  HttpReply reply = http_api::OverloadedReply(reason);
+  HttpReply reply = gateway::OverloadedReply(reason);
   if (!http_api::IsKeyedWrite(connection.request())) return tl::make_unexpected(std::move(reply));
   return tl::make_unexpected(http_api::IncludeEarlierAttempts(std::move(reply)));
 }

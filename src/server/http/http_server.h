@@ -24,8 +24,8 @@
 #include <utility>
 
 #include "client/common/validation.h"
-#include "src/http_api/message/load.h"
-#include "src/http_api/message/message.h"
+#include "src/gateway/message/load.h"
+#include "src/gateway/message/message.h"
 #include "src/server/http/handshake_queue.h"
 #include "src/server/http/http_connection.h"
 #include "src/server/http/http_limits.h"

@@ -10,8 +10,8 @@
 #include <thread>
 #include <vector>
 
+#include "src/gateway/message/message.h"
 #include "src/http_api/console/collector.h"
-#include "src/http_api/message/message.h"
 
 namespace quorate::server {
 

@@ -10,7 +10,7 @@
 
 #include "client/common/validation.h"
 #include "client/tls/stream.h"
-#include "src/http_api/message/message.h"
+#include "src/gateway/message/message.h"
 #include "src/memory/account.h"
 
 namespace quorate::server {

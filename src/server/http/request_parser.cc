@@ -12,7 +12,7 @@
 #include <utility>
 
 #include "client/common/validation.h"
-#include "src/http_api/message/replies.h"
+#include "src/gateway/message/replies.h"
 
 namespace quorate::server {
 namespace {
@@ -30,7 +30,7 @@ std::string_view View(boost::beast::string_view text) {
 
 tl::unexpected<HttpReply> RejectRequest(unsigned status, std::string_view code,
                                         const std::string& reason) {
-  return tl::make_unexpected(http_api::ErrorReply(status, code, reason));
+  return tl::make_unexpected(gateway::ErrorReply(status, code, reason));
 }
 
 tl::unexpected<HttpReply> RejectUnparsable(const boost::system::error_code& error,

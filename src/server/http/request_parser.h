@@ -8,7 +8,7 @@
 #include <string_view>
 #include <tl/expected.hpp>
 
-#include "src/http_api/message/message.h"
+#include "src/gateway/message/message.h"
 #include "src/server/http/http_limits.h"
 
 namespace quorate::server {

@@ -7,7 +7,7 @@
 
 #include "client/common/validation.h"
 #include "src/etcd_api/rpc/call.h"
-#include "src/http_api/message/message.h"
+#include "src/gateway/message/message.h"
 
 namespace quorate::server {
 

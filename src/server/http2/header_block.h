@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "src/http_api/message/message.h"
+#include "src/gateway/message/message.h"
 
 namespace quorate::server {
 

@@ -7,7 +7,7 @@
 #include <string>
 
 #include "client/tls/stream.h"
-#include "src/http_api/message/load.h"
+#include "src/gateway/message/load.h"
 #include "src/server/http/port_connection.h"
 #include "src/server/http/swept_pace.h"
 #include "src/server/http2/handler.h"

@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "src/http_api/message/message.h"
+#include "src/gateway/message/message.h"
 #include "src/server/http2/stream.h"
 #include "src/server/protocol/scoped_count.h"
 

@@ -16,7 +16,7 @@
 #include <string_view>
 #include <unordered_map>
 
-#include "src/http_api/message/load.h"
+#include "src/gateway/message/load.h"
 #include "src/server/http2/handler.h"
 #include "src/server/http2/header_block.h"
 #include "src/server/http2/stopwatch.h"

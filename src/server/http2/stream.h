@@ -15,8 +15,8 @@
 #include <vector>
 
 #include "client/common/validation.h"
-#include "src/http_api/message/load.h"
-#include "src/http_api/message/message.h"
+#include "src/gateway/message/load.h"
+#include "src/gateway/message/message.h"
 #include "src/server/http2/handler.h"
 #include "src/server/http2/header_block.h"
 #include "src/server/http2/stopwatch.h"

@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "raft/types.h"
-#include "src/http_api/message/message.h"
+#include "src/gateway/message/message.h"
 #include "src/server/leader_transfer/stalled_leader_policy.h"
 #include "src/server/util/watchdog.h"
 

@@ -1,7 +1,7 @@
 // Metrics of the HTTP and etcd ports.
 #pragma once
 
-#include "src/http_api/message/load.h"
+#include "src/gateway/message/load.h"
 #include "src/server/metrics/family_builder.h"
 #include "src/server/metrics/metrics.h"
 

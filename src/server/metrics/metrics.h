@@ -23,7 +23,7 @@
 #include "client/proto/wire.pb.h"
 #include "raft/types.h"
 #include "src/etcd_api/rpc/call_counters.h"
-#include "src/http_api/message/load.h"
+#include "src/gateway/message/load.h"
 #include "src/node/read/read_path.h"
 #include "src/node/repair/repair_status.h"
 #include "src/server/metrics/rejections.h"

@@ -8,7 +8,7 @@
 #include "base/json_text.h"
 #include "src/format/replies.h"
 #include "src/format/valid_utf8.h"
-#include "src/http_api/health/forwarding_probe.h"
+#include "src/gateway/health/forwarding_probe.h"
 #include "src/memory/heap_trimmer.h"
 #include "src/node/replica.h"
 #include "src/server/metrics/metrics.h"

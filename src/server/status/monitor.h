@@ -26,9 +26,9 @@
 #include "src/server/status/key_count_worker.h"
 #include "src/server/status/stats_history.h"
 
-namespace quorate::http_api {
+namespace quorate::gateway {
 class ForwardingProbe;
-}  // namespace quorate::http_api
+}  // namespace quorate::gateway
 
 namespace quorate::server {
 
@@ -59,8 +59,8 @@ class Monitor {
     raft::Time started{0};
     Exposure exposure{};
     const RestartLog* restart_log = nullptr;
-    const http_api::ForwardingProbe* forwarding = nullptr;  // null if neither gateway is on
-    std::vector<const TransportSecurity*> securities{};     // the members' own comes first
+    const gateway::ForwardingProbe* forwarding = nullptr;  // null if neither gateway is on
+    std::vector<const TransportSecurity*> securities{};    // the members' own comes first
   };
   explicit Monitor(const Deps& deps) : deps_(deps) {}
 

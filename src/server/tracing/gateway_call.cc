@@ -20,7 +20,7 @@ const Operation* OperationNamed(std::string_view name) {
 }  // namespace
 
 // Waits can overlap, or end after the caller has left, so they are cut to the call's duration.
-GatewayCall::GatewayCall(const http_api::CallReport& from,
+GatewayCall::GatewayCall(const gateway::CallReport& from,
                          std::chrono::system_clock::time_point ended)
     : report(from),
       at(ended),
@@ -43,13 +43,13 @@ bool GatewayCall::IsSlow(raft::Duration threshold, bool is_default) const {
 }
 
 bool GatewayCall::FailedWaiting() const {
-  return report.outcome != http_api::CallReport::Outcome::kAnswered &&
+  return report.outcome != gateway::CallReport::Outcome::kAnswered &&
          waited() > stages[Stage::kServe];
 }
 
 wire::Error GatewayCall::error() const {
   if (!FailedWaiting()) return {};
-  if (report.outcome == http_api::CallReport::Outcome::kRejected) {
+  if (report.outcome == gateway::CallReport::Outcome::kRejected) {
     return MakeError(wire::OVERLOADED, "the call failed after a wait in the gateway");
   }
   return MakeError(wire::DEADLINE,

@@ -7,7 +7,7 @@
 #include "client/proto/trace_context.h"
 #include "client/proto/wire.pb.h"
 #include "raft/types.h"
-#include "src/http_api/message/call_inbox.h"
+#include "src/gateway/message/call_inbox.h"
 #include "src/server/protocol/operations.h"
 #include "src/server/protocol/stages.h"
 
@@ -15,7 +15,7 @@ namespace quorate::server {
 
 struct GatewayCall {
   // `ended` is the time of day at which the call ended.
-  GatewayCall(const http_api::CallReport& from, std::chrono::system_clock::time_point ended);
+  GatewayCall(const gateway::CallReport& from, std::chrono::system_clock::time_point ended);
 
   raft::Duration waited() const { return took - stages[Stage::kServe]; }
   // A call that is slow only while it is served is counted by its native requests, which know the
@@ -26,7 +26,7 @@ struct GatewayCall {
   // Has the code OK unless FailedWaiting().
   wire::Error error() const;
 
-  http_api::CallReport report;
+  gateway::CallReport report;
   std::chrono::system_clock::time_point at;
   const Operation* operation;
   raft::Duration took;

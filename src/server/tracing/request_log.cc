@@ -111,8 +111,8 @@ void ObserveWaits(const GatewayCall& call, Metrics& metrics) {
   Stages waits = call.stages;
   waits[Stage::kServe] = {};
   Outcome outcome = Outcome::kDone;
-  if (call.report.outcome == http_api::CallReport::Outcome::kTimedOut) outcome = Outcome::kTimedOut;
-  if (call.report.outcome == http_api::CallReport::Outcome::kRejected) outcome = Outcome::kRejected;
+  if (call.report.outcome == gateway::CallReport::Outcome::kTimedOut) outcome = Outcome::kTimedOut;
+  if (call.report.outcome == gateway::CallReport::Outcome::kRejected) outcome = Outcome::kRejected;
   metrics.ObserveStages(*call.operation, outcome, waits);
   if (call.waited() >= kLongWait) {
     ++metrics.long_waits[static_cast<std::size_t>(waits.Longest())];
@@ -121,7 +121,7 @@ void ObserveWaits(const GatewayCall& call, Metrics& metrics) {
 
 // A gateway does not know which writes were global, so each is allowed their wait.
 bool WasServedSlowly(const GatewayCall& call, raft::Duration threshold, const Replica& replica) {
-  const bool answered = call.report.outcome == http_api::CallReport::Outcome::kAnswered;
+  const bool answered = call.report.outcome == gateway::CallReport::Outcome::kAnswered;
   if (!answered || call.report.is_open_ended || call.took < threshold) return false;
   const storage::NoticeBoard* const board = replica.state().notices();
   const auto global = board != nullptr && IsWrite(*call.operation) ? board->settings() : nullptr;
@@ -244,7 +244,7 @@ void RequestLog::CollectGatewayCalls() {
   if (reports_.empty()) return;
   const auto time_of_day = std::chrono::system_clock::now();
   const auto now = Waits::Clock::now();
-  for (const http_api::CallReport& report : reports_) {
+  for (const gateway::CallReport& report : reports_) {
     RecordGatewayCall({report, time_of_day - (now - report.ended)});
   }
 }

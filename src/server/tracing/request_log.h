@@ -69,7 +69,7 @@ class RequestLog {
   void Record(const Request& request, const wire::Error* error, std::size_t reply_bytes);
 
   // `inbox` must outlive the log.
-  void SetCallInbox(http_api::CallInbox& inbox) { call_inbox_ = &inbox; }
+  void SetCallInbox(gateway::CallInbox& inbox) { call_inbox_ = &inbox; }
   // Records the calls that the gateways have reported since the last time.
   void CollectGatewayCalls();
 
@@ -110,8 +110,8 @@ class RequestLog {
   std::deque<RequestRecord> first_requests_;
   std::deque<RequestRecord> others_;  // at most one per millisecond
   raft::Time last_other_{0};
-  http_api::CallInbox* call_inbox_ = nullptr;
-  std::vector<http_api::CallReport> reports_;          // scratch space
+  gateway::CallInbox* call_inbox_ = nullptr;
+  std::vector<gateway::CallReport> reports_;           // scratch space
   boost::circular_buffer<GatewayCall> gateway_calls_;  // those that are not notable
   TopLoad top_load_;
   std::uint32_t sampled_ = 0;

@@ -9,7 +9,7 @@
 
 namespace quorate::etcd_api::call_plan_test {
 
-using http_api::Lane;
+using gateway::Lane;
 
 Lane LaneOf(const std::string& name, const google::protobuf::MessageLite& request) {
   return PlanRequest("/etcdserverpb.KV/" + name, request.SerializeAsString()).value().lane;
@@ -20,7 +20,7 @@ TEST(CallPlan, KeepsSmallWritesApartFromLargeMessages) {
   EXPECT_EQ(LaneOf("Put", put), Lane::kSmall);
   put.set_prev_kv(true);
   EXPECT_EQ(LaneOf("Put", put), Lane::kUpdate);
-  put.set_value(std::string(http_api::kMaxSmallWeight, 'v'));
+  put.set_value(std::string(gateway::kMaxSmallWeight, 'v'));
   EXPECT_EQ(LaneOf("Put", put), Lane::kBulk);
   pb::RangeRequest range;
   EXPECT_EQ(LaneOf("Range", range), Lane::kLookup);
@@ -36,7 +36,7 @@ TEST(CallPlan, ASerializableReadThatNeedsAQuorumLeavesTheLocalLane) {
   range.set_serializable(true);
   for (const bool is_global : {true, false}) {
     range.set_key(is_global ? "global" : "other");
-    const http_api::CallPlan plan =
+    const gateway::CallPlan plan =
         PlanRequest("/etcdserverpb.KV/Range", range.SerializeAsString(), needs_quorum).value();
     EXPECT_EQ(plan.lane, is_global ? Lane::kLocal : Lane::kLookup);
     EXPECT_EQ(plan.is_strong_read, !is_global);

@@ -1,5 +1,5 @@
 // The memory of the documents that both HTTP ports serve.
-#include "src/http_api/sharing/document.h"
+#include "src/gateway/sharing/document.h"
 
 #include <gtest/gtest.h>
 
@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-namespace quorate::http_api::document_test {
+namespace quorate::gateway::document_test {
 namespace {
 
 struct DocumentWithFullPool : ::testing::Test {
@@ -50,4 +50,4 @@ TEST_F(DocumentWithFullPool, NeedsNoMemoryIfItIsShort) {
 }
 
 }  // namespace
-}  // namespace quorate::http_api::document_test
+}  // namespace quorate::gateway::document_test

@@ -9,10 +9,10 @@
 #include <string>
 #include <utility>
 
-#include "src/http_api/message/message.h"
-#include "src/http_api/sharing/call_window.h"
+#include "src/gateway/message/message.h"
+#include "src/gateway/sharing/call_window.h"
 
-namespace quorate::http_api::fair_queue_test {
+namespace quorate::gateway::fair_queue_test {
 
 constexpr std::size_t kMiB = 1 << 20;
 
@@ -145,4 +145,4 @@ TEST_F(CallWindowTest, StuckCallsStopCountingAndWaitsExpire) {
   EXPECT_EQ(started_, "ccccc-");
 }
 
-}  // namespace quorate::http_api::fair_queue_test
+}  // namespace quorate::gateway::fair_queue_test

@@ -1,5 +1,5 @@
 // The wait for memory, and the reservation of a gateway's request.
-#include "src/http_api/sharing/permit.h"
+#include "src/gateway/sharing/permit.h"
 
 #include <gtest/gtest.h>
 
@@ -16,7 +16,7 @@
 #include "src/memory/acquire.h"
 #include "src/memory/precedence.h"
 
-namespace quorate::http_api::permit_test {
+namespace quorate::gateway::permit_test {
 
 using memory::Charge;
 constexpr std::size_t kMiB = 1 << 20;
@@ -195,4 +195,4 @@ TEST_F(MemoryWaits, AWaitingWriteKeepsOneCopyAndACancelledOneNone) {
   EXPECT_FALSE(request.account->has_waiters());
 }
 
-}  // namespace quorate::http_api::permit_test
+}  // namespace quorate::gateway::permit_test

@@ -4,13 +4,13 @@
 #include <utility>
 
 #include "client/common/parse.h"
-#include "src/etcd_api/gateway/json_reader.h"
+#include "src/etcd_api/json/json_reader.h"
 #include "tools/app_test/etcd/etcd_calls.h"
 
 namespace quorate::tools::app_test {
 namespace {
 
-namespace gateway = etcd_api::gateway;
+namespace json = etcd_api::json;
 
 constexpr std::size_t kGrpcPrefixBytes = 5;  // a flag for compression, and the big-endian size
 constexpr std::string_view kRevisionField = R"("revision":")";
@@ -92,7 +92,7 @@ EtcdEncoding EtcdEncoding::Grpc(std::string_view path) {
 
 EtcdEncoding EtcdEncoding::Json(std::string_view http_method, std::string_view target) {
   EtcdEncoding encoding;
-  const gateway::Route* const route = gateway::FindRoute(target.substr(0, target.find('?')));
+  const json::Route* const route = json::FindRoute(target.substr(0, target.find('?')));
   if (route == nullptr || http_method != "POST") return encoding;
   encoding.route_ = *route;
   encoding.method_ = MethodOfPath(route->method);
@@ -101,10 +101,10 @@ EtcdEncoding EtcdEncoding::Json(std::string_view http_method, std::string_view t
 
 std::optional<std::string> EtcdEncoding::ReadJson(std::string_view type_suffix,
                                                   std::string_view& text) const {
-  const gateway::MessageType* const type =
-      gateway::FindMessageType(std::string(route_.messages).append(type_suffix));
+  const json::MessageType* const type =
+      json::FindMessageType(std::string(route_.messages).append(type_suffix));
   if (type == nullptr) return std::nullopt;
-  Parsed<std::string> message = gateway::ReadJsonMessage(*type, text);
+  Parsed<std::string> message = json::ReadJsonMessage(*type, text);
   return message ? std::optional(*std::move(message)) : std::nullopt;
 }
 

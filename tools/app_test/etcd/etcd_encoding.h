@@ -6,7 +6,7 @@
 #include <string>
 #include <string_view>
 
-#include "src/etcd_api/gateway/routes.h"
+#include "src/etcd_api/json/routes.h"
 
 namespace quorate::tools::app_test {
 
@@ -39,7 +39,7 @@ class EtcdEncoding {
 
   std::string method_;
   bool is_grpc_ = false;
-  etcd_api::gateway::Route route_{};  // for JSON
+  etcd_api::json::Route route_{};  // for JSON
 };
 
 // The highest revision in the headers that a piece of JSON has.

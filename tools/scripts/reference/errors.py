@@ -224,7 +224,7 @@ def enum_values(path: str, start: str) -> dict[str, str]:
 def error_rows(exit_codes: dict[str, str]) -> list[list[str]]:
     numbers = enum_values("client/include/quorate/result.h", "enum class ErrorCode")
     names = switch_results(block("client/types/result.cc", "ToString(ErrorCode"))
-    statuses = switch_results(block("src/http_api/message/replies.cc", "unsigned StatusOf("))
+    statuses = switch_results(block("src/gateway/message/replies.cc", "unsigned StatusOf("))
     exits = switch_results(block("tools/common/exit_code.cc", "ExitCode ToExitCode("))
     require_same(ERRORS, [names[enumerator].strip('"') for enumerator in numbers])
     retryable_status, other_status = re.findall(r"\d+", statuses["default"])

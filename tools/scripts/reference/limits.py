@@ -264,7 +264,7 @@ SECTIONS = {
         ),
         Limit(
             "Concurrent range reads of several pages, per user",
-            "src/http_api/scanner_pool.h",
+            "src/gateway/clients/scanner_pool.h",
             "kMaxLongScans",
             count,
             "A stalled one ends. Otherwise further ones wait, and then get status 429",
@@ -350,21 +350,21 @@ SECTIONS = {
         ),
         Limit(
             "Different passwords being verified",
-            "src/http_api/client_pool.cc",
+            "src/gateway/clients/client_pool.cc",
             "kMaxVerifications",
             count,
             "`RESOURCE_EXHAUSTED`",
         ),
         Limit(
             "Those for one user from one address",
-            "src/http_api/client_pool.cc",
+            "src/gateway/clients/client_pool.cc",
             "kMaxVerificationsPerUser",
             count,
             "`RESOURCE_EXHAUSTED`",
         ),
         Limit(
             "Those from one address",
-            "src/http_api/client_pool.cc",
+            "src/gateway/clients/client_pool.cc",
             "kMaxVerificationsPerAddress",
             count,
             "`RESOURCE_EXHAUSTED`",
@@ -398,9 +398,9 @@ SECTIONS = {
         ),
     ],
     "JSON and leases of the etcd API": [
-        Limit("Levels of a JSON request", "src/etcd_api/gateway/json_reader.h", "kMaxJsonDepth", count, "Status 400"),
-        Limit("Body of a JSON stream", "src/etcd_api/gateway/gateway.cc", "kMaxStreamBodyBytes", size, "Status 400"),
-        Limit("Requests in that body", "src/etcd_api/gateway/gateway.cc", "kMaxStreamRequests", count, "Status 400"),
+        Limit("Levels of a JSON request", "src/etcd_api/json/json_reader.h", "kMaxJsonDepth", count, "Status 400"),
+        Limit("Body of a JSON stream", "src/etcd_api/json/serve_json.cc", "kMaxStreamBodyBytes", size, "Status 400"),
+        Limit("Requests in that body", "src/etcd_api/json/serve_json.cc", "kMaxStreamRequests", count, "Status 400"),
     ],
     "Snapshots and hashes of the etcd API, per node": [
         Limit(

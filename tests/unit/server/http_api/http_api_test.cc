@@ -7,8 +7,8 @@
 #include <string>
 
 #include "src/format/line.h"
-#include "src/http_api/access_rules.h"
-#include "src/http_api/message/replies.h"
+#include "src/gateway/access/access_rules.h"
+#include "src/gateway/message/replies.h"
 #include "src/http_api/openapi.h"
 #include "src/http_api/parsing/parameters.h"
 #include "src/http_api/routes.h"
@@ -19,14 +19,14 @@ namespace {
 using boost::asio::ip::make_address;
 using Fields = std::vector<std::pair<std::string_view, std::string_view>>;
 
-const AccessRules kHere{.allow_remote = false, .host_names = {"node1.example"}};
+const gateway::AccessRules kHere{.allow_remote = false, .host_names = {"node1.example"}};
 
 bool MayAsk(const Fields& fields, const char* from = "127.0.0.1",
-            const AccessRules& rules = kHere) {
+            const gateway::AccessRules& rules = kHere) {
   HttpRequest request;
   request.remote_address = make_address(from);
   request.headers = fields;
-  return ValidateAccess(request, rules).has_value();
+  return gateway::ValidateAccess(request, rules).has_value();
 }
 
 TEST(JsonLine, HasTheTextOfTheTree) {
@@ -45,7 +45,7 @@ TEST(JsonLine, HasTheTextOfTheTree) {
     JsonLine line;
     fill(tree, text);
     fill(line, text);
-    EXPECT_EQ(std::move(line).Finish(), ToJsonLine(tree));
+    EXPECT_EQ(std::move(line).Finish(), gateway::ToJsonLine(tree));
   }
 }
 
@@ -53,7 +53,7 @@ TEST(AccessRules, BeyondLoopbackOnlyWhenAllowed) {
   for (const char* here : {"127.0.0.1", "127.8.9.1", "::1", "::ffff:127.0.0.1"}) {
     EXPECT_TRUE(MayAsk({}, here)) << here;
   }
-  const AccessRules everywhere{.allow_remote = true, .host_names = {}};
+  const gateway::AccessRules everywhere{.allow_remote = true, .host_names = {}};
   for (const char* elsewhere : {"192.0.2.7", "2001:db8::7", "::ffff:192.0.2.7"}) {
     EXPECT_FALSE(MayAsk({}, elsewhere)) << elsewhere;
     EXPECT_TRUE(MayAsk({}, elsewhere, everywhere)) << elsewhere;
@@ -110,7 +110,7 @@ TEST(Outcome, OnlyWhatMayHaveHappenedIsA504AndOnlyWhatDidNotIsToBeTriedAgain) {
     Error error;
     error.code = code;
     error.error_class = error_class;
-    const HttpReply reply = ErrorReply(error);
+    const HttpReply reply = gateway::ErrorReply(error);
     const bool again = !reply.headers.empty() && reply.headers[0].first == "Retry-After";
     return std::pair(reply.status, again);
   };
@@ -125,9 +125,10 @@ TEST(Challenge, IsNotSentWithoutTls) {
   Error error;
   error.code = ErrorCode::kDenied;
   error.cause = ErrorCause::kAuthenticationRequired;
-  HttpReply reply = ErrorReply(error);
+  HttpReply reply = gateway::ErrorReply(error);
   EXPECT_EQ(reply.status, 401U);
-  WithoutChallenge([&reply](HttpReply sent) { reply = std::move(sent); })(ErrorReply(error));
+  gateway::WithoutChallenge([&reply](HttpReply sent) { reply = std::move(sent); })(
+      gateway::ErrorReply(error));
   EXPECT_EQ(reply.status, 403U);
   EXPECT_TRUE(reply.headers.empty());
 }

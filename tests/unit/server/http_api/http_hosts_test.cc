@@ -5,9 +5,9 @@
 #include <string>
 #include <vector>
 
-#include "src/http_api/host_names.h"
+#include "src/gateway/access/host_names.h"
 
-namespace quorate::http_api::http_hosts_test {
+namespace quorate::gateway::http_hosts_test {
 namespace {
 
 TEST(HttpHosts, AWildcardStandsForOneLabel) {
@@ -39,4 +39,4 @@ TEST(HttpHosts, ParsesAListOfNames) {
 }
 
 }  // namespace
-}  // namespace quorate::http_api::http_hosts_test
+}  // namespace quorate::gateway::http_hosts_test

@@ -1,4 +1,4 @@
-#include "src/http_api/sharing/shared_page.h"
+#include "src/gateway/sharing/shared_page.h"
 
 #include <gtest/gtest.h>
 
@@ -6,7 +6,7 @@
 #include <string>
 #include <vector>
 
-namespace quorate::http_api::shared_page_test {
+namespace quorate::gateway::shared_page_test {
 namespace {
 
 using namespace std::chrono_literals;
@@ -61,4 +61,4 @@ TEST(SharedPage, APauseFollowsEachRendering) {
 }
 
 }  // namespace
-}  // namespace quorate::http_api::shared_page_test
+}  // namespace quorate::gateway::shared_page_test

@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "src/http_api/sharing/call_timer.h"
+#include "src/gateway/sharing/call_timer.h"
 
 namespace quorate::server::request_log_test {
 namespace {
@@ -44,13 +44,13 @@ TEST(Stages, ThePlannedWaitOfAGlobalWriteIsNoDelay) {
   EXPECT_EQ(held.Longest(), Stage::kGlobal);
 }
 
-using CallOutcome = http_api::CallReport::Outcome;
+using CallOutcome = gateway::CallReport::Outcome;
 
 std::vector<GatewayCall> ReportsOf(int took_us, int queue_us, int memory_us,
                                    CallOutcome outcome = CallOutcome::kAnswered) {
   const Waits::Clock::time_point arrived(std::chrono::seconds(1));
-  http_api::CallInbox inbox;
-  http_api::CallTimer timer;
+  gateway::CallInbox inbox;
+  gateway::CallTimer timer;
   HttpRequest request;
   request.waits = {.queue = Duration(queue_us), .memory = Duration(memory_us)};
   timer.Start(&inbox, "http", "id", arrived);
@@ -60,7 +60,7 @@ std::vector<GatewayCall> ReportsOf(int took_us, int queue_us, int memory_us,
   timer.SetOutcome(request, outcome);
   timer.Report();
   timer.Report();
-  std::vector<http_api::CallReport> reports;
+  std::vector<gateway::CallReport> reports;
   inbox.Take(reports);
   std::vector<GatewayCall> calls;
   calls.reserve(reports.size());

@@ -1,0 +1,8 @@
+quorate_library(quorate_gateway
+  access/access_rules.cc access/host_names.cc
+  clients/client_pool.cc clients/events.cc clients/scanner_pool.cc clients/user_client.cc clients/watch_hub.cc
+  health/forwarding_probe.cc
+  message/message.cc message/replies.cc
+  sharing/call_timer.cc sharing/call_window.cc sharing/document.cc sharing/lanes.cc sharing/permit.cc sharing/read_confirmer.cc
+  HEADERS <nlohmann/json.hpp> <quorate/client.h>)
+target_link_libraries(quorate_gateway PUBLIC quorate_base quorate_client quorate_format quorate_memory)

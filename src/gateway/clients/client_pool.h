@@ -1,0 +1,90 @@
+// Finds the UserClient for a request's credentials.
+#pragma once
+
+#include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/address.hpp>
+#include <boost/asio/steady_timer.hpp>
+#include <chrono>
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <tuple>
+#include <utility>
+
+#include "quorate/client.h"
+#include "src/gateway/clients/user_client.h"
+#include "src/gateway/message/load.h"
+#include "src/gateway/sharing/client_memory.h"
+
+namespace quorate::gateway {
+
+// Holds one UserClient per user, because nodes authenticate connections and not requests. Used only
+// on the thread that runs `loop`.
+//
+// An unverified password gets a temporary client that is named after the caller's address, so the
+// nodes count a wrong guess against that address. Once verified, the password gets one client for
+// all addresses. An address with a recent wrong guess still has to pass the nodes' check, because
+// it could otherwise keep guessing during its lockout.
+class ClientPool : public std::enable_shared_from_this<ClientPool> {
+ public:
+  ClientPool(boost::asio::io_context& loop, Options options, HttpLoad& load);
+
+  const Options& options() const { return options_; }
+  std::shared_ptr<ReadConfirmer> NewReadConfirmer();
+  // `from` is the caller's address. While the pool is full, further users get temporary clients.
+  // Returns null if a password would have to be verified while too many others are being verified.
+  // Each of them has a connection of its own.
+  std::shared_ptr<UserClient> Get(const SignIn& credentials, const boost::asio::ip::address& from);
+  // True if the credentials need no password, or if the nodes have accepted it from this address.
+  bool IsVerified(const SignIn& credentials, const boost::asio::ip::address& from) const;
+  // Called after a denied request. Evicts the client if its password is no longer valid.
+  void EvictUnlessAuthenticated(const SignIn& credentials);
+  // Does nothing if another client has replaced this one.
+  void Evict(const SignIn& credentials, const UserClient* client);
+
+ private:
+  using Address = boost::asio::ip::address;
+  using Clock = std::chrono::steady_clock;
+  using Key = std::tuple<std::string, std::string, std::string>;  // the fields of SignIn
+
+  struct Entry {
+    std::shared_ptr<UserClient> user_client;
+    std::set<Address> addresses{};  // that have presented the password
+    bool used = true;               // since the last sweep
+  };
+  // The passwords from one address for one user that were wrong, or are still being verified.
+  struct Guesses {
+    std::size_t count = 0;
+    Clock::time_point last;
+  };
+
+  static Key KeyOf(const SignIn& credentials);
+  bool HasRoomFor(const SignIn& credentials, const Address& from) const;
+  std::shared_ptr<UserClient> MakeClient(const SignIn& credentials, const std::string& label,
+                                         UserClient::Lifetime lifetime);
+  Entry* FindOrAdd(const SignIn& credentials);
+  bool Admit(Entry& entry, const std::string& user, const Address& from);
+  std::shared_ptr<UserClient> Verify(const SignIn& credentials, const Address& from);
+  void OnVerified(const SignIn& credentials, const Address& from, UserClient& temporary);
+  void ScheduleSweep();
+
+  boost::asio::io_context& loop_;
+  const Options options_;
+  HttpLoad& load_;
+  const ClientMemory memory_;
+  const ClientMemory temporary_memory_;  // apart, so that wrong passwords do not fill the pool
+  // The node's own client is never evicted. It holds certificates that may no longer be in the
+  // files.
+  const std::shared_ptr<UserClient> own_;
+  std::map<Key, Entry> by_user_;
+  std::map<std::pair<Key, Address>, std::shared_ptr<UserClient>> verifying_;
+  std::map<std::pair<std::string, Address>, Guesses> guesses_;
+  std::uint64_t added_ = 0;
+  boost::asio::steady_timer sweep_timer_;
+  bool sweep_scheduled_ = false;
+};
+
+}  // namespace quorate::gateway

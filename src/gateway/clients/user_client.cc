@@ -1,0 +1,123 @@
+#include "src/gateway/clients/user_client.h"
+
+#include <algorithm>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "client/call/session.h"
+#include "client/types/errors.h"
+
+namespace quorate::gateway {
+namespace {
+
+// Returns 0 if the caller has no limit on watches.
+std::uint32_t WatchQuotaOf(const Access& access) {
+  const auto user = std::ranges::find(access.users, access.asked_by, &User::name);
+  return access.enforced && user != access.users.end() ? user->limits.watches : 0;
+}
+
+// The position in UserClient::lane_clients_.
+std::optional<std::size_t> LaneClientIndex(Lane lane) {
+  if (lane == Lane::kLookup || lane == Lane::kList) return 0;
+  if (lane == Lane::kBulk) return 1;
+  if (lane == Lane::kWatch) return 2;
+  if (lane == Lane::kLocal) return 3;
+  if (lane == Lane::kUpdate) return 4;
+  return std::nullopt;
+}
+
+}  // namespace
+
+UserClient::UserClient(boost::asio::io_context& loop, const Options& options, HttpLoad& load,
+                       const ClientMemory& memory, Lifetime lifetime)
+    : client(loop, options),
+      scanners(std::make_shared<ScannerPool>(loop, options, memory)),
+      loop_(loop),
+      options_(options),
+      load_(load),
+      memory_(memory),
+      charge_(memory.ChargeClient()),
+      lifetime_(lifetime) {}
+
+std::shared_ptr<UserClient> UserClient::For(Lane lane) {
+  const std::optional<std::size_t> index = LaneClientIndex(lane);
+  if (!index || lifetime_ == Lifetime::kTemporary || serves_one_lane_) return shared_from_this();
+  std::shared_ptr<UserClient>& other = lane_clients_.at(*index);
+  if (other == nullptr) {
+    other = std::make_shared<UserClient>(loop_, options_, load_, memory_, lifetime_);
+    other->on_denied = on_denied;
+    other->serves_one_lane_ = true;
+  }
+  return other;
+}
+
+Session UserClient::session() {
+  if (session_.lost()) session_ = {};
+  // A session accepts a limited number of writes after its oldest unanswered one. A new session is
+  // opened at half of that limit, so that one stuck write does not block all others.
+  constexpr std::size_t kHalf = internal::kMaxPendingWrites / 2;
+  if (!opening_ && (!session_ || StateOf(session_)->open.size() >= kHalf)) OpenSession();
+  return session_ && internal::HasRoom(*StateOf(session_)) ? session_ : Session();
+}
+
+void UserClient::OpenSession() {
+  has_written_ = true;
+  if (lifetime_ == Lifetime::kTemporary) return;
+  opening_ = true;
+  // No keys are attached to the session, so it may outlive a node that dies. The handler keeps this
+  // object alive, so that a session that arrives late is closed with it.
+  client.AsyncOpenSession(
+      {.ttl = std::chrono::minutes(10)}, [self = shared_from_this()](Result<Session> opened) {
+        self->opening_ = false;
+        if (opened) {
+          self->session_ = *std::move(opened);
+          StateOf(self->session_)->best_effort = true;
+        } else if (opened.error().code == ErrorCode::kDenied && self->on_denied) {
+          self->on_denied();
+        }
+      });
+}
+
+void UserClient::HandOverTo(const std::shared_ptr<UserClient>& pooled) {
+  successor_ = pooled;
+  if (has_written_) pooled->session();
+}
+
+void UserClient::FindWatchHub(std::function<void(Result<std::shared_ptr<WatchHub>>)> done) {
+  if (options_.sign_in.user.empty()) return done(HubFor(0));  // members have no quotas
+  client.AsyncReadAccess(
+      [weak = weak_from_this(), done = std::move(done)](const Result<Access>& access) {
+        const auto self = weak.lock();
+        if (self == nullptr) return;
+        if (!access) return done(tl::make_unexpected(access.error()));
+        const auto pooled = self->successor_.lock();
+        done((pooled != nullptr ? pooled : self)->HubFor(WatchQuotaOf(*access)));
+      });
+}
+
+// Under a quota, each stream has its own hub. The nodes then count it as one watch, and stop
+// counting it as soon as it closes.
+Result<std::shared_ptr<WatchHub>> UserClient::HubFor(std::uint32_t watch_quota) {
+  if (auto shared = shared_hub_.lock(); shared != nullptr && watch_quota == 0) return shared;
+  if (watch_quota != 0 && *event_streams > 1 && !memory_.HasSpareRoom()) {
+    load_.CountRejection(HttpLoad::Limit::kMemory);
+    return tl::make_unexpected(internal::MakeError(
+        ErrorCode::kTooMany, ErrorClass::kNotExecuted,
+        "this node has no memory for a further connection to the cluster. Use another node, or "
+        "raise --memory"));
+  }
+  if (load_.watch_hubs >= load_.max_clients) {
+    load_.CountRejection(HttpLoad::Limit::kStreams);
+    return tl::make_unexpected(internal::MakeError(
+        ErrorCode::kTooMany, ErrorClass::kNotExecuted,
+        "event streams have reached their limit of " + std::to_string(load_.max_clients) +
+            " connections to the cluster. Use another node, or raise --max-connections",
+        load_.watch_hubs, load_.max_clients));
+  }
+  auto hub = std::make_shared<WatchHub>(loop_, options_, load_, memory_, watch_quota);
+  if (watch_quota == 0) shared_hub_ = hub;
+  return hub;
+}
+
+}  // namespace quorate::gateway

@@ -1,0 +1,50 @@
+// The resources that the clients of the HTTP port use, and the limits on them. The server and the
+// API both count here, on the HTTP thread. /metrics reports a copy.
+#pragma once
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+
+#include "src/gateway/message/call_inbox.h"
+#include "src/memory/account.h"
+#include "src/memory/pool.h"
+
+namespace quorate {
+
+struct HttpLoad {
+  enum class Limit : std::uint8_t { kConnections, kRequests, kStreams, kMemory };
+  static constexpr std::array kLimitNames = {"connections", "requests", "streams", "memory"};
+
+  void CountRejection(Limit limit) { ++rejections[static_cast<std::size_t>(limit)]; }
+  std::shared_ptr<memory::Account> NewAccount() const {
+    return std::make_shared<memory::Account>(pools.clients, port);
+  }
+  // For keep-alives, health checks and administration, if their connection's account has no room.
+  std::shared_ptr<memory::Account> NewReserveAccount() const {
+    return std::make_shared<memory::Account>(pools.reserve, port);
+  }
+
+  memory::Pools pools{};
+  memory::Port port = memory::Port::kHttp;
+  gateway::CallInbox* call_inbox = nullptr;
+  std::size_t max_streams = 0;
+  std::size_t stream_limit = 0;  // `max_streams`, or fewer if the memory is too small for them
+  // Limits the clients that ClientPool keeps, and separately the WatchHubs. Each of them has its
+  // own connections to the nodes.
+  std::size_t max_clients = 0;
+
+  std::size_t connections = 0;
+  std::size_t requests = 0;  // in flight, without event streams
+  std::size_t streams = 0;
+  std::size_t watch_hubs = 0;
+  // These two are only for metrics. The accounts limit the memory.
+  std::size_t body_bytes = 0;   // of requests and replies, without events
+  std::size_t event_bytes = 0;  // an event that several streams share counts once
+
+  std::array<std::uint64_t, kLimitNames.size()> rejections{};
+  std::uint64_t stalled_streams = 0;  // closed because their readers had stopped reading
+};
+
+}  // namespace quorate
