@@ -1,6 +1,6 @@
 quorate_library(quorate_gateway
   access/access_rules.cc access/host_names.cc
-  clients/client_pool.cc clients/events.cc clients/scanner_pool.cc clients/user_client.cc clients/watch_hub.cc
+  clients/client_pool.cc clients/scanner_pool.cc clients/user_client.cc
   health/forwarding_probe.cc
   message/message.cc message/replies.cc
   sharing/call_timer.cc sharing/call_window.cc sharing/document.cc sharing/lanes.cc sharing/permit.cc sharing/read_confirmer.cc

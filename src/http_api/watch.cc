@@ -10,9 +10,9 @@
 
 #include "client/types/errors.h"
 #include "src/format/arguments.h"
-#include "src/gateway/clients/events.h"
-#include "src/gateway/clients/watch_hub.h"
+#include "src/http_api/events.h"
 #include "src/http_api/exchange.h"
+#include "src/http_api/watch_hub.h"
 
 namespace quorate::http_api {
 namespace {
@@ -84,18 +84,18 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
 
   void Fetch() {
     fetching_ = true;
-    if (hub_ == nullptr) return user_client_->FindWatchHub(IfAlive(&EventStream::OnHub));
+    if (hub_ == nullptr) return FindWatchHub(*user_client_, IfAlive(&EventStream::OnHub));
     hub_->Next(range_, options_, {account_, IfAlive(&EventStream::OnBatch)});
   }
 
-  void OnHub(const Result<std::shared_ptr<gateway::WatchHub>>& hub) {
+  void OnHub(const Result<std::shared_ptr<WatchHub>>& hub) {
     if (!hub) return OnError(hub.error());
     hub_ = *hub;
     user_client_ = nullptr;
     Fetch();
   }
 
-  void OnBatch(const Result<gateway::EventBatch>& batch) {
+  void OnBatch(const Result<EventBatch>& batch) {
     if (!batch) return OnError(batch.error());
     fetching_ = false;
     error_.reset();
@@ -117,7 +117,7 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
         error.code == ErrorCode::kTooMany || (hub_ != nullptr && hub_->IsOverQuota(error));
     if (respond_ && (over_limit || !IsTransient(error))) return Respond(gateway::ErrorReply(error));
     if (!IsTransient(error)) {
-      return Emit({.bytes = gateway::ErrorEvent(error), .then = HttpChunk::Then::kAbort});
+      return Emit({.bytes = ErrorEvent(error), .then = HttpChunk::Then::kAbort});
     }
     const bool overloaded = error.code == ErrorCode::kOverloaded;
     const bool is_news = !error_ && !overloaded;
@@ -151,10 +151,10 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
     if (respond_ && !is_event_source_) return Respond(gateway::ErrorReply(error));
     if (respond_) {
       HttpReply reply = StreamReply();
-      reply.body = gateway::TroubleEvent(options_.from, ToString(error));
+      reply.body = TroubleEvent(options_.from, ToString(error));
       return Respond(std::move(reply));
     }
-    if (send_) Emit({.bytes = gateway::TroubleEvent(options_.from, ToString(error))});
+    if (send_) Emit({.bytes = TroubleEvent(options_.from, ToString(error))});
   }
 
   HttpReply StreamReply() {
@@ -186,7 +186,7 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
   std::shared_ptr<gateway::UserClient> user_client_;  // until the hub is known
   const std::shared_ptr<std::size_t> streams_of_user_;
   const std::shared_ptr<memory::Account> account_;
-  std::shared_ptr<gateway::WatchHub> hub_;
+  std::shared_ptr<WatchHub> hub_;
   const Range range_;
   WatchOptions options_;
   const bool is_event_source_;

@@ -1,21 +1,12 @@
 #include "src/gateway/clients/user_client.h"
 
-#include <algorithm>
 #include <optional>
-#include <string>
 #include <utility>
 
 #include "client/call/session.h"
-#include "client/types/errors.h"
 
 namespace quorate::gateway {
 namespace {
-
-// Returns 0 if the caller has no limit on watches.
-std::uint32_t WatchQuotaOf(const Access& access) {
-  const auto user = std::ranges::find(access.users, access.asked_by, &User::name);
-  return access.enforced && user != access.users.end() ? user->limits.watches : 0;
-}
 
 // The position in UserClient::lane_clients_.
 std::optional<std::size_t> LaneClientIndex(Lane lane) {
@@ -82,42 +73,6 @@ void UserClient::OpenSession() {
 void UserClient::HandOverTo(const std::shared_ptr<UserClient>& pooled) {
   successor_ = pooled;
   if (has_written_) pooled->session();
-}
-
-void UserClient::FindWatchHub(std::function<void(Result<std::shared_ptr<WatchHub>>)> done) {
-  if (options_.sign_in.user.empty()) return done(HubFor(0));  // members have no quotas
-  client.AsyncReadAccess(
-      [weak = weak_from_this(), done = std::move(done)](const Result<Access>& access) {
-        const auto self = weak.lock();
-        if (self == nullptr) return;
-        if (!access) return done(tl::make_unexpected(access.error()));
-        const auto pooled = self->successor_.lock();
-        done((pooled != nullptr ? pooled : self)->HubFor(WatchQuotaOf(*access)));
-      });
-}
-
-// Under a quota, each stream has its own hub. The nodes then count it as one watch, and stop
-// counting it as soon as it closes.
-Result<std::shared_ptr<WatchHub>> UserClient::HubFor(std::uint32_t watch_quota) {
-  if (auto shared = shared_hub_.lock(); shared != nullptr && watch_quota == 0) return shared;
-  if (watch_quota != 0 && *event_streams > 1 && !memory_.HasSpareRoom()) {
-    load_.CountRejection(HttpLoad::Limit::kMemory);
-    return tl::make_unexpected(internal::MakeError(
-        ErrorCode::kTooMany, ErrorClass::kNotExecuted,
-        "this node has no memory for a further connection to the cluster. Use another node, or "
-        "raise --memory"));
-  }
-  if (load_.watch_hubs >= load_.max_clients) {
-    load_.CountRejection(HttpLoad::Limit::kStreams);
-    return tl::make_unexpected(internal::MakeError(
-        ErrorCode::kTooMany, ErrorClass::kNotExecuted,
-        "event streams have reached their limit of " + std::to_string(load_.max_clients) +
-            " connections to the cluster. Use another node, or raise --max-connections",
-        load_.watch_hubs, load_.max_clients));
-  }
-  auto hub = std::make_shared<WatchHub>(loop_, options_, load_, memory_, watch_quota);
-  if (watch_quota == 0) shared_hub_ = hub;
-  return hub;
 }
 
 }  // namespace quorate::gateway

@@ -12,7 +12,6 @@
 
 #include "quorate/client.h"
 #include "src/gateway/clients/scanner_pool.h"
-#include "src/gateway/clients/watch_hub.h"
 #include "src/gateway/message/load.h"
 #include "src/gateway/sharing/client_memory.h"
 #include "src/gateway/sharing/lanes.h"
@@ -41,12 +40,12 @@ class UserClient : public std::enable_shared_from_this<UserClient> {
   // Names the client that replaces this temporary one. Event streams continue there, and it opens
   // its session now if this one was used for a write.
   void HandOverTo(const std::shared_ptr<UserClient>& pooled);
-
-  // Finds the hub for a new event stream. `done` may be called immediately. The error is kTooMany
-  // if the node has reached its limit on hubs.
-  void FindWatchHub(std::function<void(Result<std::shared_ptr<WatchHub>>)> done);
+  std::shared_ptr<UserClient> successor() const { return successor_.lock(); }
 
   boost::asio::io_context& loop() const { return loop_; }
+  const Options& options() const { return options_; }
+  HttpLoad& load() const { return load_; }
+  const ClientMemory& memory() const { return memory_; }
   // Empty if the client connects as a member.
   const std::string& name() const { return options_.sign_in.user; }
   // The nodes have accepted the user's password, or it needs none.
@@ -58,11 +57,12 @@ class UserClient : public std::enable_shared_from_this<UserClient> {
   std::function<void()> on_denied;
   Client client;
   const std::shared_ptr<ScannerPool> scanners;
+  // For the HTTP port: the number of the user's event streams, and the hub that they share and own.
   const std::shared_ptr<std::size_t> event_streams = std::make_shared<std::size_t>();
+  std::weak_ptr<void> shared_watch_hub;
 
  private:
   void OpenSession();
-  Result<std::shared_ptr<WatchHub>> HubFor(std::uint32_t watch_quota);
 
   boost::asio::io_context& loop_;
   const Options options_;
@@ -72,7 +72,6 @@ class UserClient : public std::enable_shared_from_this<UserClient> {
   const Lifetime lifetime_;
   std::array<std::shared_ptr<UserClient>, 5> lane_clients_;  // created on first use
   bool serves_one_lane_ = false;
-  std::weak_ptr<WatchHub> shared_hub_;  // owned by its streams
   std::weak_ptr<UserClient> successor_;
   Session session_;
   bool has_written_ = false;

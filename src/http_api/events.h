@@ -6,7 +6,7 @@
 
 #include "quorate/watch.h"
 
-namespace quorate::gateway {
+namespace quorate::http_api {
 
 // A page is sent as one `change` event for each change, and then one `complete` event.
 std::string ChangeEvents(const ChangePage& page);
@@ -20,4 +20,4 @@ std::string TroubleEvent(const std::optional<Token>& position, const std::string
 // The last event of a stream that cannot continue.
 std::string ErrorEvent(const Error& error);
 
-}  // namespace quorate::gateway
+}  // namespace quorate::http_api

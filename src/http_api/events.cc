@@ -1,11 +1,11 @@
-#include "src/gateway/clients/events.h"
+#include "src/http_api/events.h"
 
 #include <string_view>
 
 #include "src/format/changes.h"
 #include "src/gateway/message/replies.h"
 
-namespace quorate::gateway {
+namespace quorate::http_api {
 namespace {
 
 // The id is the position at which a client resumes. A browser sends it automatically on
@@ -13,7 +13,11 @@ namespace {
 std::string Event(std::string_view name, const Json& data, const std::optional<Token>& id) {
   std::string event;
   if (id) event.append("id: ").append(ToString(*id)).append("\n");
-  event.append("event: ").append(name).append("\ndata: ").append(ToJsonLine(data)).append("\n");
+  event.append("event: ")
+      .append(name)
+      .append("\ndata: ")
+      .append(gateway::ToJsonLine(data))
+      .append("\n");
   return event;
 }
 
@@ -48,4 +52,4 @@ std::string ErrorEvent(const Error& error) {
   return Event("error", data, std::nullopt);
 }
 
-}  // namespace quorate::gateway
+}  // namespace quorate::http_api

@@ -1,4 +1,4 @@
-#include "src/gateway/clients/watch_hub.h"
+#include "src/http_api/watch_hub.h"
 
 #include <algorithm>
 #include <boost/asio/post.hpp>
@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "client/types/errors.h"
-#include "src/gateway/clients/events.h"
+#include "src/http_api/events.h"
 
-namespace quorate::gateway {
+namespace quorate::http_api {
 namespace {
 
 // Other requests get their turn after this many streams have been served.
@@ -77,7 +77,52 @@ std::string IdentityOf(const ChangePage& page) {
   return identity;
 }
 
+// Returns 0 if the caller has no limit on watches.
+std::uint32_t WatchQuotaOf(const Access& access) {
+  const auto user = std::ranges::find(access.users, access.asked_by, &User::name);
+  return access.enforced && user != access.users.end() ? user->limits.watches : 0;
+}
+
+// Under a quota, each stream has its own hub. The nodes then count it as one watch, and stop
+// counting it as soon as it closes.
+Result<std::shared_ptr<WatchHub>> HubFor(gateway::UserClient& user, std::uint32_t watch_quota) {
+  auto shared = std::static_pointer_cast<WatchHub>(user.shared_watch_hub.lock());
+  if (shared != nullptr && watch_quota == 0) return shared;
+  HttpLoad& load = user.load();
+  if (watch_quota != 0 && *user.event_streams > 1 && !user.memory().HasSpareRoom()) {
+    load.CountRejection(HttpLoad::Limit::kMemory);
+    return tl::make_unexpected(internal::MakeError(
+        ErrorCode::kTooMany, ErrorClass::kNotExecuted,
+        "this node has no memory for a further connection to the cluster. Use another node, or "
+        "raise --memory"));
+  }
+  if (load.watch_hubs >= load.max_clients) {
+    load.CountRejection(HttpLoad::Limit::kStreams);
+    return tl::make_unexpected(internal::MakeError(
+        ErrorCode::kTooMany, ErrorClass::kNotExecuted,
+        "event streams have reached their limit of " + std::to_string(load.max_clients) +
+            " connections to the cluster. Use another node, or raise --max-connections",
+        load.watch_hubs, load.max_clients));
+  }
+  auto hub = std::make_shared<WatchHub>(user, watch_quota);
+  if (watch_quota == 0) user.shared_watch_hub = hub;
+  return hub;
+}
+
 }  // namespace
+
+void FindWatchHub(gateway::UserClient& user,
+                  std::function<void(Result<std::shared_ptr<WatchHub>>)> done) {
+  if (user.name().empty()) return done(HubFor(user, 0));  // members have no quotas
+  user.client.AsyncReadAccess(
+      [weak = user.weak_from_this(), done = std::move(done)](const Result<Access>& access) {
+        const auto asker = weak.lock();
+        if (asker == nullptr) return;
+        if (!access) return done(tl::make_unexpected(access.error()));
+        const auto pooled = asker->successor();
+        done(HubFor(pooled != nullptr ? *pooled : *asker, WatchQuotaOf(*access)));
+      });
+}
 
 // The change events of a large page. They count in `total` for as long as they exist.
 class WatchHub::LargeEvents {
@@ -104,13 +149,12 @@ class WatchHub::LargeEvents {
   std::size_t& total_;
 };
 
-WatchHub::WatchHub(boost::asio::io_context& loop, const Options& options, HttpLoad& load,
-                   const ClientMemory& memory, std::uint32_t quota)
-    : loop_(loop),
-      load_(load),
-      charge_(memory.ChargeClient()),
+WatchHub::WatchHub(const gateway::UserClient& user, std::uint32_t quota)
+    : loop_(user.loop()),
+      load_(user.load()),
+      charge_(user.memory().ChargeClient()),
       quota_(quota),
-      client_(loop, options) {
+      client_(loop_, user.options()) {
   ++load_.watch_hubs;
 }
 
@@ -210,4 +254,4 @@ void WatchHub::DeliverSome() {
   });
 }
 
-}  // namespace quorate::gateway
+}  // namespace quorate::http_api

@@ -13,11 +13,11 @@
 #include <vector>
 
 #include "quorate/client.h"
+#include "src/gateway/clients/user_client.h"
 #include "src/gateway/message/load.h"
 #include "src/gateway/message/message.h"
-#include "src/gateway/sharing/client_memory.h"
 
-namespace quorate::gateway {
+namespace quorate::http_api {
 
 // One page of changes as events.
 struct EventBatch {
@@ -30,7 +30,7 @@ struct EventBatch {
 };
 
 // Has its own connections, so that large events do not delay the user's other requests. They close
-// with the hub, which releases its watches at the nodes. Used only on the thread that runs `loop`.
+// with the hub, which releases its watches at the nodes. Used only on the user's thread.
 class WatchHub : public std::enable_shared_from_this<WatchHub> {
  public:
   using Callback = std::function<void(const Result<EventBatch>&)>;
@@ -40,8 +40,7 @@ class WatchHub : public std::enable_shared_from_this<WatchHub> {
   };
 
   // `quota` is the user's limit on watches, or 0 if there is none.
-  WatchHub(boost::asio::io_context& loop, const Options& options, HttpLoad& load,
-           const ClientMemory& memory, std::uint32_t quota);
+  WatchHub(const gateway::UserClient& user, std::uint32_t quota);
   ~WatchHub();
   WatchHub(const WatchHub&) = delete;
   WatchHub& operator=(const WatchHub&) = delete;
@@ -83,4 +82,9 @@ class WatchHub : public std::enable_shared_from_this<WatchHub> {
   Client client_;
 };
 
-}  // namespace quorate::gateway
+// Finds the hub for a new event stream. `done` may be called immediately. The error is kTooMany if
+// the node has reached its limit on hubs.
+void FindWatchHub(gateway::UserClient& user,
+                  std::function<void(Result<std::shared_ptr<WatchHub>>)> done);
+
+}  // namespace quorate::http_api
