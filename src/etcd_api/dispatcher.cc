@@ -79,7 +79,8 @@ Dispatcher::Dispatcher(const Node& node, std::size_t max_clients, CallCounters& 
       callers_(node, own_->client),
       probes_(node, own_->client, monitor_, [this] { return DeniesEveryone(); }),
       request_ids_(std::random_device()()),
-      lanes_(node.loop, clients_->NewReadConfirmer()) {
+      lanes_(node.loop, clients_->NewReadConfirmer()),
+      reads_(node.readers, clients_->NewReadConfirmer()) {
   AddKvMethods(node, methods_);
   drain_watches_ = AddWatchMethods(
       node, counters, [this] { return monitor_.HasLostLeader(); }, methods_);
@@ -119,13 +120,14 @@ void Dispatcher::Start(const std::shared_ptr<Call>& call) {
   call->AddHeader("x-request-id", id);
   Pending pending{.method = method, .call = Count(call, method), .exchange = nullptr};
   pending.call->ReportTo(node_.call_inbox, id);
-  pending.exchange = std::make_shared<Exchange>(
-      Exchange{.node = node_,
-               .call = pending.call,
-               .user = nullptr,
-               .keys = nullptr,
-               .request_id = std::move(id),
-               .requires_leader = request.Header("hasleader") == "true"});
+  pending.exchange =
+      std::make_shared<Exchange>(Exchange{.node = node_,
+                                          .call = pending.call,
+                                          .user = nullptr,
+                                          .keys = nullptr,
+                                          .request_id = std::move(id),
+                                          .requires_leader = request.Header("hasleader") == "true",
+                                          .reads = &reads_});
   if (const auto valid = ParseReadLevel(request, pending.exchange->requested_level); !valid) {
     return pending.call->Finish(valid.error());
   }

@@ -20,6 +20,7 @@
 #include "src/etcd_api/rpc/method_table.h"
 #include "src/gateway/clients/client_pool.h"
 #include "src/gateway/message/load.h"
+#include "src/gateway/reads/local_reads.h"
 #include "src/gateway/sharing/lanes.h"
 
 namespace quorate::etcd_api {
@@ -74,6 +75,7 @@ class Dispatcher {
   internal::RequestIdGenerator request_ids_;
   std::vector<Stream> streams_;
   const gateway::Lanes lanes_;
+  gateway::LocalReads reads_;
 };
 
 }  // namespace quorate::etcd_api

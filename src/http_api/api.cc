@@ -109,6 +109,7 @@ HttpApi::HttpApi(boost::asio::io_context& loop, std::uint64_t node_id, const Opt
       load_(load),
       clients_(std::make_shared<gateway::ClientPool>(loop, http_api::ClientOptions(cluster), load)),
       lanes_(loop, clients_->NewReadConfirmer()),
+      reads_(load.readers, clients_->NewReadConfirmer()),
       supports_users_(gateway::SupportsUsers(cluster)),
       ignores_credentials_(cluster.sign_in_without_tls),
       access_rules_(std::move(access_rules)),
@@ -171,7 +172,8 @@ void HttpApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
                               .parameters = {},
                               .respond = {},
                               .lanes = lanes_,
-                              .own_node = node_id_};
+                              .own_node = node_id_,
+                              .reads = &reads_};
   auto route = http_api::ParseTarget(exchange);
   if (!route) return reject(std::move(route.error()));
   if (http_api::AwaitsAccessControl(**route, *user_client, client_options(), access_rules_)) {

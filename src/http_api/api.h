@@ -23,6 +23,7 @@
 #include "src/gateway/access/access_rules.h"
 #include "src/gateway/message/load.h"
 #include "src/gateway/message/message.h"
+#include "src/gateway/reads/local_reads.h"
 #include "src/gateway/sharing/lanes.h"
 #include "src/http_api/exchange.h"
 
@@ -63,6 +64,7 @@ class HttpApi {
   HttpLoad& load_;
   const std::shared_ptr<gateway::ClientPool> clients_;
   const gateway::Lanes lanes_;
+  gateway::LocalReads reads_;
   const bool supports_users_;       // otherwise, requests carry no user
   const bool ignores_credentials_;  // while access control is off, like any node without TLS
   const gateway::AccessRules access_rules_;

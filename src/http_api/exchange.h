@@ -12,6 +12,7 @@
 #include "src/gateway/clients/client_pool.h"
 #include "src/gateway/message/message.h"
 #include "src/gateway/message/replies.h"
+#include "src/gateway/reads/local_reads.h"
 #include "src/gateway/sharing/lanes.h"
 #include "src/http_api/parsing/parameters.h"
 #include "src/http_api/parsing/preconditions.h"
@@ -27,6 +28,7 @@ struct Exchange {
   Responder respond;
   const gateway::Lanes& lanes;
   std::uint64_t own_node = 0;  // the id of this node
+  gateway::LocalReads* reads = nullptr;
   Preconditions preconditions{};
   Cancellation cancellation{};  // of a write, whose attempts stop when its client leaves
   std::string idempotency_key{};

@@ -16,6 +16,7 @@
 #include "src/etcd_api/rpc/key_space.h"
 #include "src/etcd_api/rpc/node.h"
 #include "src/gateway/clients/user_client.h"
+#include "src/gateway/reads/local_reads.h"
 #include "src/gateway/sharing/permit.h"
 
 namespace quorate::etcd_api {
@@ -29,6 +30,7 @@ struct Exchange {
   std::string request_id;
   std::optional<Level> requested_level{};  // from the metadata `quorate-read`
   bool requires_leader = false;            // from the metadata `hasleader`
+  gateway::LocalReads* reads = nullptr;    // of this thread; the dispatcher always sets it
   // A call with one request gets its lane and its first reservation in queued_call.h.
   mutable gateway::Permit permit{node.loop, call->request()};
   Level strong_level = kStrong;  // makes a read linearizable; a token once it has been confirmed

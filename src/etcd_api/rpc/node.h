@@ -16,6 +16,7 @@
 #include "src/etcd_api/rpc/reported_state.h"
 #include "src/etcd_api/rpc/version.h"
 #include "src/gateway/message/call_inbox.h"
+#include "src/gateway/reads/node_reader.h"
 #include "src/memory/pool.h"
 
 namespace quorate::tls {
@@ -63,6 +64,7 @@ struct Node {
   // local. The node checks each read itself.
   std::shared_ptr<const KeySet> global_keys{};
   gateway::CallInbox* call_inbox = nullptr;
+  gateway::NodeReaders* readers = nullptr;
   mutable ReportedState reported{};
 };
 

@@ -13,6 +13,7 @@
 #include "quorate/client.h"
 #include "src/gateway/clients/scanner_pool.h"
 #include "src/gateway/message/load.h"
+#include "src/gateway/reads/node_reader.h"
 #include "src/gateway/sharing/client_memory.h"
 #include "src/gateway/sharing/lanes.h"
 
@@ -52,6 +53,9 @@ class UserClient : public std::enable_shared_from_this<UserClient> {
   bool is_verified() const {
     return lifetime_ == Lifetime::kPooled || options_.sign_in.secret.empty();
   }
+  bool is_temporary() const { return lifetime_ == Lifetime::kTemporary; }
+  // This client's name in the nodes' logs.
+  const std::string& label() const { return options_.name; }
 
   // Called when the cluster denies the user, for example after a password change.
   std::function<void()> on_denied;
@@ -59,6 +63,7 @@ class UserClient : public std::enable_shared_from_this<UserClient> {
   const std::shared_ptr<ScannerPool> scanners;
   // For the HTTP port: the number of the user's event streams, and the hub that they share and own.
   const std::shared_ptr<std::size_t> event_streams = std::make_shared<std::size_t>();
+  KnownIdentity identity;  // for LocalReads
   std::weak_ptr<void> shared_watch_hub;
 
  private:

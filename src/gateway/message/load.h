@@ -11,6 +11,10 @@
 #include "src/memory/account.h"
 #include "src/memory/pool.h"
 
+namespace quorate::gateway {
+class NodeReaders;
+}
+
 namespace quorate {
 
 struct HttpLoad {
@@ -29,6 +33,7 @@ struct HttpLoad {
   memory::Pools pools{};
   memory::Port port = memory::Port::kHttp;
   gateway::CallInbox* call_inbox = nullptr;
+  gateway::NodeReaders* readers = nullptr;
   std::size_t max_streams = 0;
   std::size_t stream_limit = 0;  // `max_streams`, or fewer if the memory is too small for them
   // Limits the clients that ClientPool keeps, and separately the WatchHubs. Each of them has its

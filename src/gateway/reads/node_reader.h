@@ -1,0 +1,69 @@
+// src/gateway/reads lets a gateway thread read its own node's state, without a native request.
+//
+//   node_reader.h   this file: what the node offers (src/server/reads implements it)
+//   local_reads.h   what the ports call: confirms, reads here, or else uses the client library
+#pragma once
+
+#include <chrono>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+
+#include "quorate/history.h"
+#include "quorate/read.h"
+
+namespace quorate::gateway {
+
+// Who the node took a client for when it last checked the client's credentials. It is valid only
+// while the users and roles stay as they were then.
+struct ReadIdentity {
+  std::string user;         // as the node names it
+  std::string client_name;  // for logs and statistics
+  std::uint64_t access_revision = 0;
+};
+
+struct KnownIdentity {
+  std::optional<ReadIdentity> verified;
+  std::chrono::steady_clock::time_point next_check{};  // the node is not asked again before this
+};
+
+struct ReadContext {
+  const ReadIdentity& identity;
+  // The reply to a strong read at this node that started after this read arrived, or null.
+  const ReadReply* confirmed = nullptr;
+};
+
+// Belongs to one gateway thread, and never blocks it.
+//
+// A read returns what the same call of the client library would return if it were pinned to this
+// node. It returns nullopt instead of any error, and whenever it would need the disk, a wait, much
+// work or a quota. Nothing has been counted or logged then, and the caller must use the library.
+class NodeReader {
+ public:
+  virtual ~NodeReader() = default;
+
+  // The revision of the current users and roles. An identity with another one is outdated.
+  virtual std::uint64_t AccessRevision() = 0;
+  // How long a strong read should wait for a confirmation at this node before it asks the leader.
+  // Zero if this node lags or cannot serve this user.
+  virtual std::chrono::microseconds ConfirmationPatience(const ReadIdentity& identity) = 0;
+
+  virtual std::optional<GetReply> Get(const ReadContext& context, std::string_view key,
+                                      const ReadOptions& options) = 0;
+  // Reads one page as with ScanOptions::single_page. The page may be shorter than requested.
+  virtual std::optional<ScanPage> Scan(const ReadContext& context, const Range& range,
+                                       const ScanOptions& options) = 0;
+  virtual std::optional<HistoryPage> ReadHistory(const ReadContext& context,
+                                                 const ReadOptions& options) = 0;
+};
+
+// One for each node. Thread-safe. It must outlive its readers.
+class NodeReaders {
+ public:
+  virtual ~NodeReaders() = default;
+  virtual std::unique_ptr<NodeReader> NewReader() = 0;
+};
+
+}  // namespace quorate::gateway
