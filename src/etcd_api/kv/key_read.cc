@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/types/level.h"
+#include "src/etcd_api/kv/responses.h"
 #include "src/etcd_api/kv/view.h"
 
 namespace quorate::etcd_api::kv {
@@ -18,7 +19,7 @@ class KeyRead : public std::enable_shared_from_this<KeyRead> {
 
  private:
   void OnReply(GetReply& reply);
-  void Respond(const GetReply& reply, pb::RangeResponse& response) const;
+  void Certify(const GetReply& reply, pb::RangeResponse& response) const;
 
   const ExchangePtr exchange_;
   const Query query_;
@@ -29,28 +30,27 @@ void KeyRead::Start() {
   ReadOptions options = LocalReadOptions(*exchange_, freshness_.level);
   // The leader needs fewer messages to confirm it, but only a read at this node closes a gap.
   if (internal::AlwaysNeedsQuorum(freshness_.level) && !freshness_.gap.time) options.node = 0;
-  exchange_->client().AsyncGet(
-      query_.read.keys.first, options, [self = shared_from_this()](Result<GetReply> reply) {
-        reply ? self->OnReply(*reply) : self->exchange_->Fail(reply.error());
-      });
+  exchange_->reads->AsyncGet(*exchange_->user, exchange_->client(), query_.read.keys.first, options,
+                             [self = shared_from_this()](Result<GetReply> reply) {
+                               reply ? self->OnReply(*reply) : self->exchange_->Fail(reply.error());
+                             });
 }
 
 void KeyRead::OnReply(GetReply& reply) {
-  pb::RangeResponse response;
-  if (!reply.found) return Respond(reply, response);
-  if (reply.version == 0) return exchange_->Fail(HistoryOffStatus());
-  response.set_count(1);
+  if (reply.found && reply.version == 0) return exchange_->Fail(HistoryOffStatus());
   Item item = ToItem(query_.read.keys.first, reply);
   if (query_.read.keys_only) item.value.clear();
-  if (!query_.read.count_only && PassesFilters(query_, item)) {
-    const auto again = [self = shared_from_this()] { self->Start(); };
-    if (!exchange_->ReserveOrRepeat(Collector::BytesOf(item), again)) return;
-    exchange_->keys->ToKeyValue(std::move(item), *response.add_kvs());
-  }
-  Respond(reply, response);
+  const bool returns_item = reply.found && !query_.read.count_only && PassesFilters(query_, item);
+  const auto again = [self = shared_from_this()] { self->Start(); };
+  if (returns_item && !exchange_->ReserveOrRepeat(Collector::BytesOf(item), again)) return;
+  pb::RangeResponse response;
+  response.set_count(reply.found ? 1 : 0);
+  Certify(reply, response);
+  returns_item ? ReplyWithRecord(*exchange_, std::move(item), response)
+               : exchange_->Reply(response);
 }
 
-void KeyRead::Respond(const GetReply& reply, pb::RangeResponse& response) const {
+void KeyRead::Certify(const GetReply& reply, pb::RangeResponse& response) const {
   const Certificate& certificate = reply.certificate;
   if (certificate.node == exchange_->node.id) {
     exchange_->node.reported.OnLocalRead(freshness_.gap, certificate.applied_index);
@@ -59,7 +59,6 @@ void KeyRead::Respond(const GetReply& reply, pb::RangeResponse& response) const 
   exchange_->SetHeader(past ? certificate.fresh_index : certificate.applied_index,
                        *response.mutable_header());
   exchange_->AddCertificate(certificate, reply.position());
-  exchange_->Reply(response);
 }
 
 }  // namespace

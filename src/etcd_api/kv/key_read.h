@@ -1,4 +1,4 @@
-// A Range of one key in the current state, which needs only one native read.
+// A Range of one key in the current state, which needs only one read.
 #pragma once
 
 #include "src/etcd_api/kv/query.h"

@@ -48,8 +48,8 @@ bool AddToFootprint(const pb::TxnRequest& txn, const KeySpace& space, Footprint&
 }
 
 void FindWholeState(const ExchangePtr& exchange, const Level& level, StateHandler done) {
-  exchange->client().AsyncReadHistory(
-      LocalReadOptions(*exchange, level),
+  exchange->reads->AsyncReadHistory(
+      *exchange->user, exchange->client(), LocalReadOptions(*exchange, level),
       [exchange, done = std::move(done)](const Result<HistoryPage>& state) {
         state ? done(*state, state->status.floor) : exchange->Fail(state.error());
       });

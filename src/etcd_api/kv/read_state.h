@@ -24,7 +24,7 @@ Footprint FootprintOf(const pb::TxnRequest& request, const KeySpace& space);
 // `floor` is that of the history. It may be 0 if the request names no revision.
 using StateHandler = std::function<void(const ReadReply& state, std::uint64_t floor)>;
 
-// Calls `done`, or fails the call. Only the level strong-local uses `footprint`.
+// Calls `done`, possibly at once, or fails the call. Only the level strong-local uses `footprint`.
 void FindReadState(const ExchangePtr& exchange, const Level& level, Footprint footprint,
                    StateHandler done);
 

@@ -94,7 +94,10 @@ class ReadOnlyTxn : public std::enable_shared_from_this<ReadOnlyTxn> {
 
   bool MayReadLaterState() const;
   std::vector<std::string> FirstKeys() const;
+  void ReadFirstKeys(const std::vector<std::string>& keys, const gateway::LocalReads::Proof& proof);
   void OnKeys(const std::vector<std::string>& keys, Result<MultiGetReply>& reply);
+  void UseKeys(const ReadReply& state, const std::vector<std::string>& keys,
+               std::vector<Item> items);
   void UseState(const ReadReply& reply);
   void FindState();
   void OnState(const ReadReply& state, std::uint64_t floor);
@@ -157,9 +160,30 @@ void ReadOnlyTxn::Start() {
       static_cast<std::size_t>(std::max({request_.success_size(), request_.failure_size(), 1}));
   const bool is_met = !level_.max_age && (!level_.token || exchange_->is_confirmed());
   if (is_met && MayReadLaterState()) return Continue();
-  const std::vector<std::string> keys = FirstKeys();
+  std::vector<std::string> keys = FirstKeys();
   if (keys.empty()) return FindState();
-  exchange_->client().AsyncMultiGet(keys, LocalReadOptions(*exchange_, level_),
+  if (kind_ != LevelKind::kStrong) return ReadFirstKeys(keys, nullptr);
+  exchange_->reads->Confirm(
+      *exchange_->user, exchange_->Timeout(),
+      std::bind_front(&ReadOnlyTxn::ReadFirstKeys, shared_from_this(), std::move(keys)));
+}
+
+// On this thread, one key is enough to find the state, unless the level covers only that key.
+void ReadOnlyTxn::ReadFirstKeys(const std::vector<std::string>& keys,
+                                const gateway::LocalReads::Proof& proof) {
+  ReadOptions options = LocalReadOptions(*exchange_, level_);
+  std::optional<GetReply> local;
+  if (kind_ != LevelKind::kStrongLocal) {
+    local = exchange_->reads->TryGet(*exchange_->user, keys.front(), options, proof);
+  }
+  if (local) {
+    std::vector<Item> items;
+    if (local->found) items.push_back(ToItem(keys.front(), *local));
+    return UseKeys(*local, {keys.front()}, std::move(items));
+  }
+  // A requested level needs a certificate of its own.
+  if (proof && !exchange_->requested_level) options.level = AtLeast(proof->position());
+  exchange_->client().AsyncMultiGet(keys, options,
                                     [self = shared_from_this(), keys](Result<MultiGetReply> reply) {
                                       self->OnKeys(keys, reply);
                                     });
@@ -171,9 +195,14 @@ void ReadOnlyTxn::OnKeys(const std::vector<std::string>& keys, Result<MultiGetRe
     return reply.error().error_class == ErrorClass::kFinal ? FindState()
                                                            : exchange_->Fail(reply.error());
   }
-  if (!HaveVersions(reply->items)) return FindState();
-  UseState(*reply);
-  view_->prefetched.Replace(view_->revision, keys, std::move(reply->items));
+  UseKeys(*reply, keys, std::move(reply->items));
+}
+
+void ReadOnlyTxn::UseKeys(const ReadReply& state, const std::vector<std::string>& keys,
+                          std::vector<Item> items) {
+  if (!HaveVersions(items)) return FindState();
+  UseState(state);
+  view_->prefetched.Replace(view_->revision, keys, std::move(items));
   Continue();
 }
 

@@ -11,6 +11,9 @@
 namespace quorate::etcd_api::kv {
 namespace {
 
+// A value of this size becomes a piece of its own. A shorter copy costs less than two more pieces.
+constexpr std::size_t kMinMovedBytes = 4096;
+
 void MoveItems(std::vector<Item>& items, const KeySpace& keys,
                google::protobuf::RepeatedPtrField<pb::KeyValue>& to) {
   to.Reserve(static_cast<int>(items.size()));
@@ -54,9 +57,9 @@ std::uint32_t RecordFieldOf(const pb::ResponseOp& response) {
   return pb::PutResponse::kPrevKvFieldNumber;
 }
 
-// A long value becomes a piece of its own, so it is not copied. The fields keep their order.
-void AppendRecord(pb::KeyValue& record, Pieces& to) {
-  constexpr std::size_t kMinMovedBytes = 4096;  // A shorter copy costs less than two more pieces.
+// A long value is not copied. The fields keep their order.
+void AppendRecord(std::uint32_t field, pb::KeyValue& record, Pieces& to) {
+  storage::AppendVarints(to.back(), wire::BytesTag(field), record.ByteSizeLong());
   if (record.value().size() >= kMinMovedBytes) {
     std::string value = std::exchange(*record.mutable_value(), {});
     const std::int64_t lease = record.lease();
@@ -110,13 +113,11 @@ void FillResponse(RangeResult result, const KeySpace& keys, pb::ResponseOp& resp
 
 void AppendRecords(std::vector<Item> items, const KeySpace& keys, const pb::ResponseOp& response,
                    Pieces& to) {
-  const std::uint64_t tag = wire::BytesTag(RecordFieldOf(response));
   pb::KeyValue record;
   to.emplace_back();
   for (Item& item : items) {
     keys.ToKeyValue(std::move(item), record);
-    storage::AppendVarints(to.back(), tag, record.ByteSizeLong());
-    AppendRecord(record, to);
+    AppendRecord(RecordFieldOf(response), record, to);
   }
   to.back().shrink_to_fit();
 }
@@ -132,6 +133,18 @@ void SetRevision(std::uint64_t revision, pb::ResponseOp& response) {
   } else {
     response.mutable_response_txn()->mutable_header();
   }
+}
+
+void ReplyWithRecord(const Exchange& exchange, Item item, pb::RangeResponse& response) {
+  if (item.value.size() < kMinMovedBytes) {
+    exchange.keys->ToKeyValue(std::move(item), *response.add_kvs());
+    return exchange.Reply(response);
+  }
+  pb::KeyValue record;
+  exchange.keys->ToKeyValue(std::move(item), record);
+  Pieces pieces = {response.SerializeAsString()};
+  AppendRecord(pb::RangeResponse::kKvsFieldNumber, record, pieces);
+  exchange.Reply(std::move(pieces));
 }
 
 void Reply(View& view, Form form, std::uint64_t revision, pb::TxnResponse& response) {

@@ -23,6 +23,8 @@ void AppendRecords(std::vector<Item> items, const KeySpace& keys, const pb::Resp
 // As in etcd, the header of an operation has no other field, and that of a nested Txn has none.
 void SetRevision(std::uint64_t revision, pb::ResponseOp& response);
 
+// Adds the only record to `response`, and sends it. A long value is not copied.
+void ReplyWithRecord(const Exchange& exchange, Item item, pb::RangeResponse& response);
 // Adds the view's encoded records, and passes its memory on to the transport.
 void Reply(View& view, Form form, std::uint64_t revision, pb::TxnResponse& response);
 

@@ -63,6 +63,7 @@ class Execution : public std::enable_shared_from_this<Execution> {
   std::vector<std::string> BatchFrom(const Part& part) const;
   void Prefetch(const std::vector<std::string>& keys, const ReadOptions& options);
   void OnGet(Result<GetReply>& reply);
+  void AddRecord(GetReply& reply);
   void Scan(const Part& part, const std::string& last);
   void OnScanFailed(Error error);
   void OnPage(ScanPage& page);
@@ -182,6 +183,10 @@ void Execution::Get(const Part& part) {
   const std::uint64_t node = view_->lags ? view_->leader : exchange_.node.id;
   auto options = exchange_.options<ReadOptions>().Level(AsOf(RevisionOf(part))).Node(node);
   options.kept_view = view_->kept_view;
+  if (auto local = exchange_.reads->TryGet(*exchange_.user, part.keys.first, options)) {
+    AddRecord(*local);
+    return part_ == parts_.size() ? Continue() : Post(&Execution::Continue);
+  }
   const bool has_fallback = view_->leader != 0 && view_->leader != node;
   if (has_fallback) options.timeout = std::min(options.timeout, kMaxWaitForEntry);
   if (const auto keys = BatchFrom(part); keys.size() > 1) return Prefetch(keys, options);
@@ -222,11 +227,15 @@ void Execution::Prefetch(const std::vector<std::string>& keys, const ReadOptions
 
 void Execution::OnGet(Result<GetReply>& reply) {
   if (!reply) return done_(tl::make_unexpected(std::move(reply.error())));
-  RecordProof(*reply);
-  view_->prefetched.NoteRecord(parts_[part_].keys.first.size() + reply->value.size());
-  if (reply->found) collector_.Add(ToItem(parts_[part_].keys.first, *reply));
-  ++part_;
+  AddRecord(*reply);
   Continue();
+}
+
+void Execution::AddRecord(GetReply& reply) {
+  const std::string& key = parts_[part_++].keys.first;
+  RecordProof(reply);
+  view_->prefetched.NoteRecord(key.size() + reply.value.size());
+  if (reply.found) collector_.Add(ToItem(key, reply));
 }
 
 void Execution::Scan(const Part& part, const std::string& last) {

@@ -1,6 +1,6 @@
 // One state of the store, and the execution of queries on it. The pages of a range are read as of
 // one revision and without a cursor, so a list that waits or is cancelled holds nothing at the
-// node.
+// node. Each key or page is read on this thread if possible, and otherwise by the client library.
 #pragma once
 
 #include <cstddef>
