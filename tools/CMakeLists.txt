@@ -55,6 +55,12 @@ add_executable(quorate-limits bench/limits.cc)
 target_link_libraries(quorate-limits PRIVATE quorate_tools)
 quorate_optimize(1 quorate-limits)
 
+# Makes single calls of the C++ library for the benchmark. Only `./run bench` and its test build it.
+add_executable(quorate-call-load EXCLUDE_FROM_ALL bench/call_load.cc)
+target_link_libraries(quorate-call-load PRIVATE quorate_client)
+quorate_optimize(g quorate-call-load)
+quorate_share_headers(g quorate-call-load)
+
 add_subdirectory(bench/peers)
 add_subdirectory(convert)
 
