@@ -11,7 +11,7 @@
 //   kv/, watch/, lease/, cluster/, concurrency/, snapshot/   the services
 //   probes.h, unimplemented.h   health checks, and the answers to all other methods
 //   scrapes.h        /metrics
-//   gateway/         the JSON API
+//   json/            the JSON API
 #pragma once
 
 #include <cstddef>

@@ -22,11 +22,12 @@ class QueuedCall final : public Call::Listener, public std::enable_shared_from_t
     });
     if (!plan) return exchange_->Fail(plan.error());
     if (exchange_->requested_level) plan->is_strong_read = false;  // it needs its own certificate
-    if (!exchange_->permit.SetPlan(lanes_, *plan)) return exchange_->Fail(NoMemoryStatus());
-    if (exchange_->permit.TryStart()) return Start(message);
-    waiting_request_ = message;
-    exchange_->AwaitPermit(
-        [self = shared_from_this()] { self->Start(std::exchange(self->waiting_request_, {})); });
+    const auto start_later = [this, message] {
+      waiting_request_ = message;
+      return
+          [self = shared_from_this()] { self->Start(std::exchange(self->waiting_request_, {})); };
+    };
+    if (exchange_->permit.Admit(lanes_, *plan, start_later)) Start(message);
   }
   void OnEndOfRequests() override {
     if (!received_) exchange_->Fail(Status{Code::kInternal, "the call has no request message"});

@@ -74,7 +74,8 @@ bool HasStreamShare(const Exchange& exchange, const HttpLoad& load) {
 
 AdmittedRequest::AdmittedRequest(const Route& route, Exchange exchange, std::string id,
                                  HttpReplyCallback send, HttpLoad& load)
-    : route_(route),
+    : Permit(exchange.user_client->loop(), exchange.request),
+      route_(route),
       exchange_(std::move(exchange)),
       id_(std::move(id)),
       send_(std::move(send)),
@@ -97,18 +98,14 @@ void AdmittedRequest::Start() {
   gateway::CallPlan plan = PlanOf(route_, exchange_);
   plan.memory_bytes = BytesOfCopies(route_, exchange_.request);
   plan.expansion = kJsonExpansion;
-  if (!permit_.SetPlan(exchange_.lanes, plan)) {
-    return Reject(HttpLoad::Limit::kMemory,
-                  "this node has no memory for the request (--memory). Retry later");
-  }
-  permit_.TryStart() ? RunHandler() : permit_.Wait(WaitDeadline(), WhenPermitted());
+  if (Admit(exchange_.lanes, plan, [this] { return AfterWait(); })) RunHandler();
 }
 
 // A write waits for half of its deadline at most. With less time left, it would often end with an
 // unknown outcome.
 AdmittedRequest::Clock::time_point AdmittedRequest::WaitDeadline() const {
   const auto half = timeout_ / 2;
-  return arrived_ + timeout_ - (permit_.plan().demand.writes ? half : std::min(half, kTimeToRead));
+  return arrived_ + timeout_ - (plan().demand.writes ? half : std::min(half, kTimeToRead));
 }
 
 // Zero would select the client's default.
@@ -117,19 +114,8 @@ std::chrono::milliseconds AdmittedRequest::TimeLeft() const {
   return std::max(timeout_ - passed, std::chrono::milliseconds(1));
 }
 
-gateway::Permit::Done AdmittedRequest::WhenPermitted(std::function<void()> again) {
-  return [this, self = shared_from_this(),
-          again = std::move(again)](gateway::Permit::Outcome outcome) {
-    if (outcome == gateway::Permit::Outcome::kNoMemory) {
-      return Reject(HttpLoad::Limit::kMemory,
-                    "this node found no memory for the reply in time (--memory). Retry later, or "
-                    "use a longer deadline");
-    }
-    if (outcome == gateway::Permit::Outcome::kNoTurn) {
-      return Reject(HttpLoad::Limit::kRequests,
-                    "the request waited too long behind others of its kind. "
-                    "Send fewer at once, or use a longer deadline");
-    }
+gateway::Permit::Next AdmittedRequest::AfterWait(std::function<void()> again) {
+  return [this, self = shared_from_this(), again = std::move(again)] {
     exchange_.parameters.deadline = TimeLeft();
     again ? again() : RunHandler();
   };
@@ -139,25 +125,25 @@ void AdmittedRequest::OnAbandoned() {
   const auto self = shared_from_this();
   if (route_.method != "GET") internal::StopAttempts(exchange_.cancellation);
   abandoned_ = true;
-  if (permit_.is_waiting()) EndIfAbandoned();
+  if (is_waiting()) EndIfAbandoned();
 }
 
 bool AdmittedRequest::EndIfAbandoned() {
   if (!abandoned_) return false;
-  permit_.Cancel();
+  Cancel();
   Send(gateway::OverloadedReply("the client left while the request was waiting"));
   return true;
 }
 
 void AdmittedRequest::RunHandler() {
-  exchange_.user_client = user_client_->For(permit_.plan().lane);
-  if (const gateway::ReadConfirmer::Proof& confirmed = permit_.confirmed()) {
-    exchange_.parameters.read = AtLeast(confirmed->position());
-    exchange_.parameters.node = confirmed->certificate.node;
+  exchange_.user_client = user_client_->For(plan().lane);
+  if (const gateway::ReadConfirmer::Proof& proof = confirmed()) {
+    exchange_.parameters.read = AtLeast(proof->position());
+    exchange_.parameters.node = proof->certificate.node;
   }
-  if (permit_.plan().demand.returns_values) {
+  if (plan().demand.returns_values) {
     exchange_.max_result_bytes =
-        std::max(exchange_.max_result_bytes, permit_.reserved_bytes() / kJsonExpansion);
+        std::max(exchange_.max_result_bytes, reserved_bytes() / kJsonExpansion);
   }
   exchange_.respond = Responder(shared_from_this());
   Serve(route_, exchange_);
@@ -165,20 +151,16 @@ void AdmittedRequest::RunHandler() {
 }
 
 void AdmittedRequest::RepeatRead(std::size_t reply_bytes, std::function<void()> again) {
-  if (EndIfAbandoned()) return;
-  permit_.Repeat(gateway::Permit::WithMargin(reply_bytes), WaitDeadline(),
-                 WhenPermitted(std::move(again)));
+  Repeat(WithMargin(reply_bytes), AfterWait(std::move(again)));
 }
 
 void AdmittedRequest::RepeatWrite(std::size_t result_bytes) {
-  if (EndIfAbandoned()) return;
-  exchange_.max_result_bytes = gateway::Permit::WithMargin(result_bytes);
-  permit_.Repeat(permit_.MemoryForResult(exchange_.max_result_bytes), WaitDeadline(),
-                 WhenPermitted());
+  exchange_.max_result_bytes = WithMargin(result_bytes);
+  Repeat(MemoryForResult(exchange_.max_result_bytes), AfterWait());
 }
 
 void AdmittedRequest::Reply(HttpReply reply) {
-  const gateway::CallWindow::Demand& demand = permit_.plan().demand;
+  const gateway::CallWindow::Demand& demand = plan().demand;
   // The result of a write is bounded by Exchange::max_result_bytes, and is sent in any case.
   if (demand.returns_values && !TryReserve(reply.body) && !demand.writes) {
     return RepeatRead(reply.body.size());
@@ -187,9 +169,25 @@ void AdmittedRequest::Reply(HttpReply reply) {
 }
 
 bool AdmittedRequest::TryReserve(std::string& body) {
-  if (permit_.TryReserve(body.capacity())) return true;
+  if (Permit::TryReserve(body.capacity())) return true;
   body.shrink_to_fit();
-  return permit_.TryReserve(body.size());
+  return Permit::TryReserve(body.size());
+}
+
+void AdmittedRequest::Reject(Rejection rejection) {
+  switch (rejection) {
+    case Rejection::kNoRequestMemory:
+      return Reject(HttpLoad::Limit::kMemory,
+                    "this node has no memory for the request (--memory). Retry later");
+    case Rejection::kNoReplyMemory:
+      return Reject(HttpLoad::Limit::kMemory,
+                    "this node found no memory for the reply in time (--memory). Retry later, or "
+                    "use a longer deadline");
+    case Rejection::kNoTurn:
+      return Reject(HttpLoad::Limit::kRequests,
+                    "the request waited too long behind others of its kind. "
+                    "Send fewer at once, or use a longer deadline");
+  }
 }
 
 void AdmittedRequest::Reject(HttpLoad::Limit limit, const std::string& reason) {
@@ -200,8 +198,8 @@ void AdmittedRequest::Reject(HttpLoad::Limit limit, const std::string& reason) {
 void AdmittedRequest::Send(HttpReply reply) {
   // A failure says nothing about the size of the values.
   const bool failed = reply.status == 429 || reply.status >= 500;
-  failed ? permit_.LeaveLane() : permit_.LeaveLane(reply.body.size());
-  reply.reserved = permit_.TakeReservation();
+  failed ? LeaveLane() : LeaveLane(reply.body.size());
+  reply.reserved = TakeReservation();
   timer_.OnReply(reply);
   const std::shared_ptr<const void> connection = std::move(connection_);
   send_(WithCommonHeaders(std::move(reply), id_));

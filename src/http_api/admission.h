@@ -16,14 +16,15 @@
 namespace quorate::http_api {
 
 // Runs the route's handler whenever the request has its permit, until a reply fits into it.
-class AdmittedRequest : public std::enable_shared_from_this<AdmittedRequest> {
+class AdmittedRequest final : private gateway::Permit,
+                              public std::enable_shared_from_this<AdmittedRequest> {
  public:
   using Clock = gateway::Permit::Clock;
 
   AdmittedRequest(const Route& route, Exchange exchange, std::string id, HttpReplyCallback send,
                   HttpLoad& load);
   AdmittedRequest(AdmittedRequest&&) = delete;
-  ~AdmittedRequest();
+  ~AdmittedRequest() override;
 
   void Start();
   // Each run of the handler ends with one of these three.
@@ -31,25 +32,25 @@ class AdmittedRequest : public std::enable_shared_from_this<AdmittedRequest> {
   void RepeatWrite(std::size_t result_bytes);
   // `again`, if set, runs instead of the handler.
   void RepeatRead(std::size_t reply_bytes, std::function<void()> again = {});
-  // Ends the request and returns true if its client has left.
-  bool EndIfAbandoned();
+  bool EndIfAbandoned() override;
   // Returns true if Reply() will send a body like this one.
   bool TryReserve(std::string& body);
 
   const std::string& id() const { return id_; }
   const Sla& sla() const { return exchange_.parameters.sla; }
-  gateway::Permit& permit() { return permit_; }
+  gateway::Permit& permit() { return *this; }
   // The caller's whole deadline, or the default.
   std::chrono::milliseconds timeout() const { return timeout_; }
   std::chrono::milliseconds TimeLeft() const;
-  Clock::time_point WaitDeadline() const;
+  Clock::time_point WaitDeadline() const override;
   // For the pages of a streamed reply, which is timed until this object is destroyed.
   Waits& later_waits() { return timer_.later_waits(); }
 
  private:
-  gateway::Permit::Done WhenPermitted(std::function<void()> again = {});
+  Next AfterWait(std::function<void()> again = {});
   void OnAbandoned();
   void RunHandler();
+  void Reject(Rejection rejection) override;
   void Reject(HttpLoad::Limit limit, const std::string& reason);
   void Send(HttpReply reply);
 
@@ -62,7 +63,6 @@ class AdmittedRequest : public std::enable_shared_from_this<AdmittedRequest> {
   std::shared_ptr<const void> connection_ = exchange_.request.owner.lock();  // until the reply
   const std::chrono::milliseconds timeout_;
   const Clock::time_point arrived_ = Clock::now();
-  gateway::Permit permit_{user_client_->loop(), exchange_.request};
   ReplyTimer timer_;
   bool abandoned_ = false;
 };

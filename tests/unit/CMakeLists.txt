@@ -37,6 +37,7 @@ quorate_unit_tests(client QUICK LIBRARIES fake_node quorate_tools quorate_testin
 quorate_unit_tests(patterns LIBRARIES fake_node quorate_testing HEADERS ${NETWORK_HEADERS})
 quorate_unit_tests(tools LIBRARIES fake_node memory_file_system quorate_app_test quorate_inspection HEADERS ${NETWORK_HEADERS} <nlohmann/json.hpp>
                    VIRTUAL client_.* import_batching_test import_detection_test)
+quorate_unit_tests(gateway LIBRARIES quorate_gateway HEADERS ${NETWORK_HEADERS} VIRTUAL .*)
 quorate_unit_tests(etcd LIBRARIES fake_node memory_file_system quorate_tools quorate_etcd_api quorate_server HEADERS ${NETWORK_HEADERS} <src/etcd_api/proto/etcd.pb.h>
                    VIRTUAL .*)
 quorate_unit_tests(check LIBRARIES quorate_checkers HEADERS <nlohmann/json.hpp>)
@@ -56,7 +57,7 @@ add_dependencies(unit_base portability_posix_test)
 add_dependencies(unit_client quorated)
 add_dependencies(unit_tools quorate)
 add_dependencies(unit_check quorate-check)
-quorate_share_headers(0 fake_node host_names_test unit_client unit_etcd unit_patterns unit_server unit_tools)
+quorate_share_headers(0 fake_node host_names_test unit_client unit_etcd unit_gateway unit_patterns unit_server unit_tools)
 set_tests_properties(check_corpus_test PROPERTIES SKIP_REGULAR_EXPRESSION "no recorded histories")
 set_tests_properties(storage_database_test storage_database_disk_test storage_reclaim_test storage_memtable_test verify_test
                      defragment_test cold_ranges_test separate_values_test PROPERTIES ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/state/rocksdb.supp)

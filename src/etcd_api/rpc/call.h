@@ -1,5 +1,5 @@
-// One gRPC call, independent of its transport. The HTTP/2 connection and the JSON gateway implement
-// it. Everything runs on the thread of the etcd port.
+// One gRPC call, independent of its transport. The HTTP/2 connection and the JSON API implement it.
+// Everything runs on the thread of the etcd port.
 #pragma once
 
 #include <chrono>

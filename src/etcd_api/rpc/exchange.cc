@@ -24,45 +24,43 @@ constexpr std::array<std::string_view, 10> kCertificateMetadata = {
     "quorate-token", "quorate-keys-current"};
 
 // Zero would select the client's default.
-std::chrono::milliseconds UsableTimeUntil(Call::Clock::time_point deadline) {
-  const auto left = std::chrono::ceil<std::chrono::milliseconds>(deadline - Call::Clock::now());
+std::chrono::milliseconds UsableTimeOf(const Call& call) {
+  const auto deadline = call.deadline();
+  if (!deadline) return kMaxNativeTimeout;
+  const auto left = std::chrono::ceil<std::chrono::milliseconds>(*deadline - Call::Clock::now());
   return std::max(left - std::min(left / 10, kMaxReplyMargin), std::chrono::milliseconds(1));
-}
-
-gateway::Permit::Done WhenPermitted(const Exchange& exchange, std::function<void()> next) {
-  return [&exchange, next = std::move(next)](gateway::Permit::Outcome outcome) {
-    if (exchange.call->ended()) return exchange.permit.LeaveLane();
-    if (outcome == gateway::Permit::Outcome::kGranted) return next();
-    if (outcome == gateway::Permit::Outcome::kNoMemory) return exchange.Fail(NoMemoryStatus());
-    exchange.Fail(EtcdError(Code::kResourceExhausted, "too many requests",
-                            "the call waited too long behind others of its kind. Send fewer at "
-                            "once, and read their responses"));
-  };
 }
 
 }  // namespace
 
-std::chrono::milliseconds Exchange::Timeout() const {
-  const auto deadline = call->deadline();
-  return deadline ? std::min(UsableTimeUntil(*deadline), kMaxNativeTimeout) : kMaxNativeTimeout;
-}
-
 // A write with a long deadline keeps the time for a whole native call, so that its outcome is
 // known.
-Call::Clock::time_point Exchange::WaitDeadline() const {
-  const auto deadline = call->deadline();
-  std::chrono::milliseconds time = deadline ? UsableTimeUntil(*deadline) : kMaxNativeTimeout;
-  if (permit.plan().demand.writes) time = std::max(Timeout(), time - kMaxNativeTimeout);
-  return Call::Clock::now() + time;
+CallPermit::Clock::time_point CallPermit::WaitDeadline() const {
+  const std::chrono::milliseconds time = UsableTimeOf(call_);
+  if (!plan().demand.writes) return Clock::now() + time;
+  return Clock::now() + std::max(std::min(time, kMaxNativeTimeout), time - kMaxNativeTimeout);
 }
 
-void Exchange::AwaitPermit(std::function<void()> next) const {
-  permit.Wait(WaitDeadline(), WhenPermitted(*this, std::move(next)));
+void CallPermit::Reject(Rejection rejection) {
+  LeaveLane();
+  if (rejection != Rejection::kNoTurn) return call_.Finish(NoMemoryStatus());
+  call_.Finish(EtcdError(Code::kResourceExhausted, "too many requests",
+                         "the call waited too long behind others of its kind. Send fewer at "
+                         "once, and read their responses"));
+}
+
+bool CallPermit::EndIfAbandoned() {
+  if (!call_.ended()) return false;
+  LeaveLane();
+  return true;
+}
+
+std::chrono::milliseconds Exchange::Timeout() const {
+  return std::min(UsableTimeOf(*call), kMaxNativeTimeout);
 }
 
 void Exchange::Repeat(std::size_t bytes, std::function<void()> next) const {
-  permit.Repeat(call->MemoryToSend(std::min(bytes, MaxResponseBytes())), WaitDeadline(),
-                WhenPermitted(*this, std::move(next)));
+  permit.Repeat(call->MemoryToSend(std::min(bytes, MaxResponseBytes())), std::move(next));
 }
 
 // With half as much again, all attempts together read three times the response. The largest

@@ -21,6 +21,21 @@
 
 namespace quorate::etcd_api {
 
+// The etcd port's deadline and errors for the waits of a call.
+class CallPermit final : public gateway::Permit {
+ public:
+  CallPermit(boost::asio::io_context& loop, Call& call)
+      : Permit(loop, call.request()), call_(call) {}
+
+  Clock::time_point WaitDeadline() const override;
+
+ private:
+  void Reject(Rejection rejection) override;
+  bool EndIfAbandoned() override;
+
+  Call& call_;
+};
+
 struct Exchange {
   const Node& node;
   std::shared_ptr<Call> call;
@@ -32,7 +47,7 @@ struct Exchange {
   bool requires_leader = false;            // from the metadata `hasleader`
   gateway::LocalReads* reads = nullptr;    // of this thread; the dispatcher always sets it
   // A call with one request gets its lane and its first reservation in queued_call.h.
-  mutable gateway::Permit permit{node.loop, call->request()};
+  mutable CallPermit permit{node.loop, *call};
   Level strong_level = kStrong;  // makes a read linearizable; a token once it has been confirmed
   Cancellation cancellation = Cancellation::Make();  // of the native calls that use options()
 
@@ -59,11 +74,9 @@ struct Exchange {
     return options;
   }
 
-  // When a wait for a turn or for memory ends, if it begins now.
-  Call::Clock::time_point WaitDeadline() const;
-  // These two call `next` later, unless the call ends or fails first. It must own this exchange.
-  void AwaitPermit(std::function<void()> next) const;
-  // For a result that was dropped: reserves memory for a message of this size.
+  Call::Clock::time_point WaitDeadline() const { return permit.WaitDeadline(); }
+  // For a result that was dropped: reserves memory for a message of this size. `next` is called
+  // later, unless the call ends or fails first. It must own this exchange.
   void Repeat(std::size_t bytes, std::function<void()> next) const;
   // The size to reserve for a response that was dropped at `bytes`, before it was complete.
   std::size_t WithRoomToGrow(std::size_t bytes) const;

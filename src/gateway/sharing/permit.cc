@@ -79,46 +79,52 @@ std::size_t Permit::MemoryForResult(std::size_t bytes) const {
 }
 
 // NOLINTBEGIN(misc-no-recursion): the handlers run later
-void Permit::Wait(Clock::time_point expires, Done done) {
-  if (needed_bytes_ > memory_.bytes()) return WaitForMemory(expires, std::move(done));
-  WaitForTurn(expires, std::move(done));
+void Permit::Wait(Next next) {
+  if (needed_bytes_ > memory_.bytes()) return WaitForMemory(WaitDeadline(), std::move(next));
+  WaitForTurn(WaitDeadline(), std::move(next));
 }
 
-void Permit::Repeat(std::size_t bytes, Clock::time_point expires, Done done) {
+void Permit::Repeat(std::size_t bytes, Next next) {
   LeaveLane(plan_.demand.writes ? bytes / plan_.expansion : bytes);
+  if (EndIfAbandoned()) return;
+  const Clock::time_point expires = WaitDeadline();
   needed_bytes_ = std::max(bytes, plan_.memory_bytes);
-  if (!memory_.TryReserve(needed_bytes_)) return WaitForMemory(expires, std::move(done));
-  boost::asio::post(loop_, [this, expires, done = std::move(done)]() mutable {
-    if (!cancelled_) StartOrWait(expires, std::move(done));
+  if (!memory_.TryReserve(needed_bytes_)) return WaitForMemory(expires, std::move(next));
+  boost::asio::post(loop_, [this, expires, next = std::move(next)]() mutable {
+    if (!cancelled_) StartOrWait(expires, std::move(next));
   });
 }
 
-void Permit::StartOrWait(Clock::time_point expires, Done done) {
-  if (TryStart()) return done(Outcome::kGranted);
-  WaitForTurn(expires, std::move(done));
+void Permit::StartOrWait(Clock::time_point expires, Next next) {
+  if (TryStart()) return Resume(next);
+  WaitForTurn(expires, std::move(next));
 }
 
-void Permit::WaitForTurn(Clock::time_point expires, Done done) {
+void Permit::WaitForTurn(Clock::time_point expires, Next next) {
   BeginWait(request_.waits.queue);
   lanes_->Wait(request_.sender(), plan_, expires,
-               [this, expires, done = std::move(done)](std::optional<Admission> admission) mutable {
+               [this, expires, next = std::move(next)](std::optional<Admission> admission) mutable {
                  if (cancelled_) return;
                  EndWait();
-                 if (!admission || Clock::now() > expires) return done(Outcome::kNoTurn);
-                 if (Enter(*std::move(admission))) return done(Outcome::kGranted);
-                 WaitForMemory(expires, std::move(done));
+                 if (!admission || Clock::now() > expires) return Reject(Rejection::kNoTurn);
+                 if (Enter(*std::move(admission))) return Resume(next);
+                 WaitForMemory(expires, std::move(next));
                });
 }
 
-void Permit::WaitForMemory(Clock::time_point expires, Done done) {
+void Permit::WaitForMemory(Clock::time_point expires, Next next) {
   Acquire({request_.account, needed_bytes_ - KeptBytes(), expires},
-          [this, expires, done = std::move(done)](std::optional<memory::Charge> charge) mutable {
-            if (!charge) return done(Outcome::kNoMemory);
+          [this, expires, next = std::move(next)](std::optional<memory::Charge> charge) mutable {
+            if (!charge) return Reject(Rejection::kNoReplyMemory);
             memory_.Merge(*std::move(charge));
-            StartOrWait(expires, std::move(done));
+            StartOrWait(expires, std::move(next));
           });
 }
 // NOLINTEND(misc-no-recursion)
+
+void Permit::Resume(const Next& next) {
+  if (!EndIfAbandoned()) next();
+}
 
 void Permit::Acquire(memory::Need need, memory::Acquired done) {
   if (cancelled_) return;

@@ -21,13 +21,14 @@ namespace quorate::gateway {
 // Charges the copies of a request that its port has admitted. Those of a short one always fit.
 [[nodiscard]] bool TryChargeRequest(memory::Charge& charge, std::size_t bytes);
 
-// A pending handler must keep the permit and its request alive. A permit has one wait at a time,
-// and may be moved only before the first.
+// Makes a request wait, rejects it and repeats it. Each port derives a class that supplies its
+// deadline and its errors. A permit has one wait at a time, and may be moved only before the first.
 class Permit {
  public:
   using Clock = CallWindow::Clock;
-  enum class Outcome : std::uint8_t { kGranted, kNoTurn, kNoMemory };
-  using Done = std::function<void(Outcome)>;
+  enum class Rejection : std::uint8_t { kNoRequestMemory, kNoReplyMemory, kNoTurn };
+  // Runs the request after a wait. It must keep the permit and its request alive.
+  using Next = std::function<void()>;
 
   // The memory that a port charges for any request includes a reply of this size.
   static constexpr std::size_t kIncludedBytes = 2 << 10;
@@ -36,20 +37,32 @@ class Permit {
 
   Permit(boost::asio::io_context& loop, const HttpRequest& request)
       : loop_(loop), request_(request), memory_(request.account) {}
+  Permit(Permit&&) = default;
+  virtual ~Permit() = default;
 
-  // Returns false if there is no room for the request itself. Without a plan, there is no lane.
-  [[nodiscard]] bool SetPlan(const Lanes& lanes, const CallPlan& plan);
-  // Returns false if the request must Wait().
-  [[nodiscard]] bool TryStart();
-  // These three call `done` later, and add to the request's waits.
-  void Wait(Clock::time_point expires, Done done);
+  // Returns true if the request may run now. Otherwise it is rejected, or it waits. `make_next`
+  // returns the Next for that wait, so a request that does not wait allocates nothing. A request
+  // that is never admitted has no lane.
+  template <typename MakeNext>
+  [[nodiscard]] bool Admit(const Lanes& lanes, const CallPlan& plan, MakeNext make_next) {
+    if (!SetPlan(lanes, plan)) {
+      Reject(Rejection::kNoRequestMemory);
+      return false;
+    }
+    if (TryStart()) return true;
+    Wait(make_next());
+    return false;
+  }
   // Gives up the turn, and waits for a reservation of `bytes` and for another turn.
-  void Repeat(std::size_t bytes, Clock::time_point expires, Done done);
-  // Gives up the memory for the reply, and waits for a separate charge.
+  void Repeat(std::size_t bytes, Next next);
+  // Gives up the memory for the reply, and waits for a separate charge. `done` must keep the
+  // permit and its request alive.
   void Acquire(memory::Need need, memory::Acquired done);
   // The caller has left. No handler is called any more.
   void Cancel();
   bool is_waiting() const { return wait_total_ != nullptr; }
+  // When a wait for a turn or for memory ends, if it begins now.
+  virtual Clock::time_point WaitDeadline() const = 0;
 
   // Returns true if the reservation covers a reply of this size, or could grow to it.
   [[nodiscard]] bool TryReserve(std::size_t bytes) {
@@ -71,12 +84,21 @@ class Permit {
   const ReadConfirmer::Proof& confirmed() const { return confirmed_; }
 
  private:
+  // Ends the request with an error. It has had no effect.
+  virtual void Reject(Rejection rejection) = 0;
+  // Ends the request and returns true if its caller has left.
+  virtual bool EndIfAbandoned() = 0;
+
+  bool SetPlan(const Lanes& lanes, const CallPlan& plan);
+  bool TryStart();
   bool Enter(Admission admission);
   bool ReserveExpectedReply();
   void ReserveSpareMemory();
-  void WaitForTurn(Clock::time_point expires, Done done);
-  void WaitForMemory(Clock::time_point expires, Done done);
-  void StartOrWait(Clock::time_point expires, Done done);
+  void Wait(Next next);
+  void WaitForTurn(Clock::time_point expires, Next next);
+  void WaitForMemory(Clock::time_point expires, Next next);
+  void StartOrWait(Clock::time_point expires, Next next);
+  void Resume(const Next& next);
   std::size_t KeptBytes() const;
   void BeginWait(Clock::duration& total);
   void EndWait();

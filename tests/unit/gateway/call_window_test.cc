@@ -1,4 +1,6 @@
 // The order in which the connections of a port start their calls.
+#include "src/gateway/sharing/call_window.h"
+
 #include <gtest/gtest.h>
 
 #include <chrono>
@@ -10,9 +12,8 @@
 #include <utility>
 
 #include "src/gateway/message/message.h"
-#include "src/gateway/sharing/call_window.h"
 
-namespace quorate::gateway::fair_queue_test {
+namespace quorate::gateway::call_window_test {
 
 constexpr std::size_t kMiB = 1 << 20;
 
@@ -145,4 +146,4 @@ TEST_F(CallWindowTest, StuckCallsStopCountingAndWaitsExpire) {
   EXPECT_EQ(started_, "ccccc-");
 }
 
-}  // namespace quorate::gateway::fair_queue_test
+}  // namespace quorate::gateway::call_window_test

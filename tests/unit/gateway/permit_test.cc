@@ -22,6 +22,18 @@ using memory::Charge;
 constexpr std::size_t kMiB = 1 << 20;
 constexpr auto kNever = Permit::Clock::time_point::max();
 
+struct TestPermit final : Permit {
+  using Permit::Permit;
+
+  Clock::time_point WaitDeadline() const override { return deadline; }
+  void Reject(Rejection reason) override { rejection = reason; }
+  bool EndIfAbandoned() override { return abandoned; }
+
+  Clock::time_point deadline = kNever;
+  bool abandoned = false;
+  std::optional<Rejection> rejection;
+};
+
 class MemoryWaits : public ::testing::Test {
  protected:
   HttpRequest Connect(const std::string& user = "") const {
@@ -40,10 +52,15 @@ class MemoryWaits : public ::testing::Test {
       if (charge) granted_.push_back(*std::move(charge));
     });
   }
-  Permit::Done Record(char name) {
-    return [this, name](Permit::Outcome outcome) {
-      ended_ += outcome == Permit::Outcome::kGranted ? name : '-';
-    };
+  Permit::Next Record(char name) {
+    return [this, name] { ended_ += name; };
+  }
+  // "r" appears in `ended_` if the request runs after a wait.
+  bool Admit(Permit& permit, const CallPlan& plan) {
+    return permit.Admit(lanes_, plan, [this] {
+      ++waits_;
+      return Record('r');
+    });
   }
   const std::string& RunUntilEnded(std::size_t waits) {
     const auto work = boost::asio::make_work_guard(loop_);
@@ -66,6 +83,7 @@ class MemoryWaits : public ::testing::Test {
   const Lanes lanes_{loop_, nullptr};
   const CallPlan read_{Lane::kLocal, {.returns_values = true}};
   std::string ended_;
+  int waits_ = 0;
   std::deque<Charge> granted_;
 };
 
@@ -139,8 +157,8 @@ TEST_F(MemoryWaits, WaitersCannotKeepTheWholePool) {
 TEST_F(MemoryWaits, AReservationTravelsWithoutBeingReleased) {
   const HttpRequest request = Connect();
   request.usage->RecordReply(kMiB, /*of_write=*/false);
-  Permit permit(loop_, request);
-  ASSERT_TRUE(permit.SetPlan(lanes_, read_) && permit.TryStart());
+  TestPermit permit(loop_, request);
+  ASSERT_TRUE(Admit(permit, read_));
   const Charge full = FillPool();
   EXPECT_TRUE(permit.TryReserve(kMiB));
   EXPECT_FALSE(permit.TryReserve(2 * kMiB));
@@ -153,10 +171,8 @@ TEST_F(MemoryWaits, AReservationTravelsWithoutBeingReleased) {
 TEST_F(MemoryWaits, AConnectionWaitsUntilItHasReadItsReplies) {
   const HttpRequest request = Connect();
   Charge unsent(request.account, request.usage->unsent_bytes = 40 * kMiB);
-  Permit permit(loop_, request);
-  ASSERT_TRUE(permit.SetPlan(lanes_, read_));
-  ASSERT_FALSE(permit.TryStart());
-  permit.Wait(kNever, Record('r'));
+  TestPermit permit(loop_, request);
+  ASSERT_FALSE(Admit(permit, read_));
   RunPass();
   EXPECT_EQ(ended_, "");
   unsent = {};
@@ -167,13 +183,13 @@ TEST_F(MemoryWaits, AConnectionWaitsUntilItHasReadItsReplies) {
 TEST_F(MemoryWaits, RepeatedReadsLeaveTheirLaneToSmallOnes) {
   Charge full = FillPool();
   const HttpRequest request = Connect();
-  std::deque<Permit> permits;
+  std::deque<TestPermit> permits;
   for (const char name : std::string("0123456789")) {
     Permit& permit = permits.emplace_back(loop_, request);
-    ASSERT_TRUE(permit.SetPlan(lanes_, read_) && permit.TryStart());
-    permit.Repeat(kMiB, kNever, [&permit, record = Record(name)](Permit::Outcome outcome) {
+    ASSERT_TRUE(Admit(permit, read_));
+    permit.Repeat(kMiB, [&permit, record = Record(name)] {
       permit.LeaveLane();
-      record(outcome);
+      record();
     });
   }
   full = {};
@@ -185,14 +201,56 @@ TEST_F(MemoryWaits, AWaitingWriteKeepsOneCopyAndACancelledOneNone) {
   const CallPlan write{.lane = Lane::kBulk,
                        .demand = {.weight = kMiB, .returns_values = true, .writes = true},
                        .memory_bytes = 3 * kMiB};
-  Permit permit(loop_, request);
-  ASSERT_TRUE(permit.SetPlan(lanes_, write) && permit.TryStart());
+  TestPermit permit(loop_, request);
+  ASSERT_TRUE(Admit(permit, write));
   const Charge full = FillPool();
-  permit.Repeat(8 * kMiB, kNever, Record('w'));
+  permit.Repeat(8 * kMiB, Record('w'));
   EXPECT_EQ(request.account->held(), kMiB);
   permit.Cancel();
   EXPECT_EQ(request.account->held(), 0U);
   EXPECT_FALSE(request.account->has_waiters());
+}
+
+TEST_F(MemoryWaits, ARequestThatRunsOrFailsAtOncePreparesNoWait) {
+  const HttpRequest request = Connect();
+  TestPermit small(loop_, request);
+  EXPECT_TRUE(Admit(small, read_));
+  const Charge full = FillPool();
+  TestPermit large(loop_, request);
+  EXPECT_FALSE(Admit(large, {.lane = Lane::kBulk, .memory_bytes = 3 * kMiB}));
+  EXPECT_EQ(large.rejection, Permit::Rejection::kNoRequestMemory);
+  EXPECT_EQ(waits_, 0);
+}
+
+TEST_F(MemoryWaits, AWaitThatExpiresIsRejectedWithItsCause) {
+  const HttpRequest request = Connect();
+  const CallPlan heavy{Lane::kBulk, {.weight = 32 * kMiB}};
+  TestPermit first(loop_, request);
+  TestPermit second(loop_, request);
+  first.deadline = second.deadline = Permit::Clock::now() - std::chrono::seconds(1);
+  ASSERT_TRUE(Admit(first, heavy));
+  ASSERT_FALSE(Admit(second, heavy));
+  const Charge full = FillPool();
+  first.Repeat(kMiB, Record('f'));
+  const auto work = boost::asio::make_work_guard(loop_);
+  while (!first.rejection || !second.rejection) loop_.run_one();
+  EXPECT_EQ(first.rejection, Permit::Rejection::kNoReplyMemory);
+  EXPECT_EQ(second.rejection, Permit::Rejection::kNoTurn);
+  EXPECT_EQ(ended_, "");
+}
+
+TEST_F(MemoryWaits, AnAbandonedRequestIsNotRepeated) {
+  const HttpRequest request = Connect();
+  TestPermit before(loop_, request);
+  TestPermit during(loop_, request);
+  ASSERT_TRUE(Admit(before, read_) && Admit(during, read_));
+  before.abandoned = true;
+  before.Repeat(kMiB, Record('b'));
+  EXPECT_EQ(request.account->held(), 0U);
+  during.Repeat(kMiB, Record('d'));
+  during.abandoned = true;
+  RunPass();
+  EXPECT_EQ(ended_, "");
 }
 
 }  // namespace quorate::gateway::permit_test
