@@ -33,40 +33,34 @@ Fetcher::Pending Fetcher::Fetch(const Interest& interest, std::uint64_t position
 
 void Fetcher::Enqueue(const ReadPtr& read) {
   const AccountPtr account = read->reserved.account();
-  connections_[account].queued.emplace_back(read);
-  Update(account);
+  Connection& connection = connections_[account];
+  if (connection.places == kMaxPerConnection) return connection.backlog.push_back(read);
+  ++connection.places;
+  ready_.Push({read, account}, account.get());
 }
 
-// Gives the connection a turn if it can use one, and forgets it if it has no reads.
-void Fetcher::Update(const AccountPtr& account) {
+// Passes the place to the connection's next read, if it has one.
+void Fetcher::ReleasePlace(const AccountPtr& account) {
   Connection& connection = connections_.at(account);
-  if (connection.has_turn) return;
-  connection.has_turn = !connection.queued.empty() && connection.running < kMaxPerConnection;
-  if (connection.has_turn) {
-    turns_.push_back(account);
-  } else if (connection.running == 0) {
+  if (!connection.backlog.empty()) {
+    ready_.Push({std::move(connection.backlog.front()), account}, account.get());
+    connection.backlog.pop_front();
+  } else if (--connection.places == 0) {
     connections_.erase(account);
   }
 }
 
 void Fetcher::StartReads() {
-  while (!turns_.empty() && running_ < kMaxRunning) {
-    const AccountPtr account = std::move(turns_.front());
-    turns_.pop_front();
-    Connection& connection = connections_.at(account);
-    connection.has_turn = false;
-    if (!connection.queued.empty()) {  // Prune() may have emptied it
-      Start(connection.queued.front().lock());
-      connection.queued.pop_front();
-    }
-    Update(account);
+  while (!ready_.empty() && running_ < kMaxRunning) {
+    const Ready next = ready_.Pop();
+    const ReadPtr read = next.read.lock();  // null if Prune() has removed it
+    read != nullptr ? Start(read) : ReleasePlace(next.account);
   }
 }
 
 void Fetcher::Start(const ReadPtr& read) {
   const auto& [position, first, last, previous, skipped] = read->key;
   const AccountPtr account = read->reserved.account();
-  ++connections_.at(account).running;
   ++running_;
   ReadChargedPage(
       *source_,
@@ -92,8 +86,7 @@ void Fetcher::OnPage(const ReadPtr& read, const AccountPtr& account, Result<Chan
       resting_[read->key] = {kRestTicks, account};
   }
   --running_;
-  --connections_.at(account).running;
-  Update(account);
+  ReleasePlace(account);
   StartReads();
   const auto& [position, first, last, previous, skipped] = read->key;
   Result<std::shared_ptr<ChangeWindow>> window;
@@ -116,7 +109,7 @@ void Fetcher::Prune() {
     return read.callbacks.empty();
   });
   for (auto& [account, connection] : connections_) {
-    std::erase_if(connection.queued, [](const auto& read) { return read.expired(); });
+    std::erase_if(connection.backlog, [](const auto& read) { return read.expired(); });
   }
   for (auto& [key, rest] : resting_) {
     if (--rest.ticks == 0 && reads_.contains(key)) Enqueue(reads_.at(key));

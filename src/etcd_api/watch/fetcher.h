@@ -14,6 +14,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/fair_queue.h"
 #include "src/etcd_api/rpc/key_space.h"
 #include "src/etcd_api/watch/change_window.h"
 #include "src/etcd_api/watch/source.h"
@@ -68,14 +69,18 @@ class Fetcher : public std::enable_shared_from_this<Fetcher> {
     // This connection ends the rest if it asks again, as it does for each of its other watches.
     std::weak_ptr<memory::Account> reader;
   };
+  // A read needs one of its connection's kMaxPerConnection places before it waits for a turn.
   struct Connection {
-    std::deque<std::weak_ptr<Read>> queued;
-    std::size_t running = 0;
-    bool has_turn = false;  // it is in `turns_`
+    std::size_t places = 0;                   // held by reads that run or are in `ready_`
+    std::deque<std::weak_ptr<Read>> backlog;  // empty unless all places are held
+  };
+  struct Ready {
+    std::weak_ptr<Read> read;
+    AccountPtr account;
   };
 
   void Enqueue(const ReadPtr& read);
-  void Update(const AccountPtr& account);
+  void ReleasePlace(const AccountPtr& account);
   void StartReads();
   void Start(const ReadPtr& read);
   void OnPage(const ReadPtr& read, const AccountPtr& account, Result<ChangePage> page,
@@ -86,7 +91,7 @@ class Fetcher : public std::enable_shared_from_this<Fetcher> {
   std::map<Key, ReadPtr> reads_;  // those that are awaited
   std::map<Key, Rest> resting_;
   std::map<AccountPtr, Connection> connections_;
-  std::deque<AccountPtr> turns_;  // the connections that may start a read
+  FairQueue<const memory::Account*, Fifo<Ready>, 1> ready_;
   std::size_t running_ = 0;
 };
 

@@ -8,8 +8,8 @@
 #include <cstdint>
 #include <optional>
 
+#include "base/fair_queue.h"
 #include "src/server/protocol/read_turn.h"
-#include "src/server/util/fair_queue.h"
 #include "storage/state/work.h"
 
 namespace quorate::server {

@@ -4,9 +4,9 @@
 
 #include <cstddef>
 
+#include "base/fair_queue.h"
 #include "raft/types.h"
 #include "src/server/protocol/read_turn.h"
-#include "src/server/util/fair_queue.h"
 #include "src/server/watch/watch_set.h"
 
 namespace quorate::server {

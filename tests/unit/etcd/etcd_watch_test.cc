@@ -233,6 +233,28 @@ TEST(EtcdWatch, ConnectionsDoNotWaitForEachOthersPages) {
   EXPECT_EQ(source->requests.back().first.after, 100U);
 }
 
+TEST(EtcdWatch, AbandonedReadsThatWaitForATurnGiveUpTheirPlaces) {
+  using watch::Fetcher;
+  const auto source = std::make_shared<FakeSource>();
+  const auto fetcher = std::make_shared<Fetcher>(source, std::make_shared<KeySpace>("p/"));
+  std::uint64_t position = source->floor;
+  const auto fetch = [&](const FakeCall& call) {
+    return fetcher->Fetch({.range = Range::Prefix("p/")}, ++position, memory::Charge(call.memory()),
+                          [](const auto& /*page*/) {});
+  };
+  std::vector<Fetcher::Pending> running(Fetcher::kMaxRunning);
+  for (Fetcher::Pending& read : running) read = fetch(FakeCall());
+  const FakeCall late;
+  std::vector<Fetcher::Pending> abandoned(2 * Fetcher::kMaxPerConnection);
+  for (Fetcher::Pending& read : abandoned) read = fetch(late);
+  const Fetcher::Pending wanted = fetch(late);
+  abandoned.clear();
+  fetcher->Prune();
+  ASSERT_TRUE(source->AnswerPage(0));
+  ASSERT_EQ(source->requests.size(), Fetcher::kMaxRunning);
+  EXPECT_EQ(source->requests.back().first.after, position);
+}
+
 TEST(EtcdWatch, LateConnectionsShareOneReadOfALargeRevision) {
   const auto source = std::make_shared<FakeSource>();
   const auto fetcher = std::make_shared<watch::Fetcher>(source, std::make_shared<KeySpace>("p/"));

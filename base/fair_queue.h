@@ -9,7 +9,7 @@
 #include <map>
 #include <utility>
 
-namespace quorate::server {
+namespace quorate {
 
 template <typename T>
 class Fifo {
@@ -108,4 +108,4 @@ class FairQueue {
   std::size_t size_ = 0;
 };
 
-}  // namespace quorate::server
+}  // namespace quorate
