@@ -1,51 +1,72 @@
 #include "src/etcd_api/kv/page_queue.h"
 
+#include <boost/asio/post.hpp>
+#include <cstdint>
 #include <utility>
 
 namespace quorate::etcd_api::kv {
+namespace {
+
+// The node counts a longer range faster, because it remembers the counts of its parts.
+constexpr std::uint32_t kMaxKeysCountedLocally = 128;
+
+std::optional<ScanPage> TryLocalPage(const PageQueue::Page& page) {
+  const Exchange& exchange = *page.exchange;
+  const auto scan = [&](const ScanOptions& options) {
+    return exchange.reads->TryScan(*exchange.user, page.range, options);
+  };
+  if (!page.options.count_only) return scan(page.options);
+  std::optional<ScanPage> count = scan(ScanOptions(page.options).PageItems(kMaxKeysCountedLocally));
+  if (count && !count->resume.empty()) count.reset();
+  return count;
+}
+
+}  // namespace
 
 void PageQueue::Read(Page page) {
   const gateway::UserClient* const user = page.exchange->user.get();
   Lane& lane = lanes_[user];
-  if (lane.scanner == nullptr) lane.scanner = user->scanners->Acquire();
-  const auto [pages, is_new] = lane.waiting.try_emplace(page.exchange->call->request().usage.get());
-  if (is_new) lane.turns.push_back(pages->first);
   if (lane.running >= running_per_user_) page.waits_since = Call::Clock::now();
-  pages->second.push_back(std::move(page));
+  const ConnectionUsage* const connection = page.exchange->call->request().usage.get();
+  lane.waiting.Push(std::move(page), connection);
   StartWaiting(user);
 }
 
-PageQueue::Page PageQueue::TakeNext(Lane& lane) {
-  const auto pages = lane.waiting.find(lane.turns.front());
-  lane.turns.pop_front();
-  Page page = std::move(pages->second.front());
-  pages->second.pop_front();
-  if (pages->second.empty()) {
-    lane.waiting.erase(pages);
-  } else {
-    lane.turns.push_back(pages->first);
-  }
-  return page;
-}
-
+// NOLINTBEGIN(misc-no-recursion): the handlers run later
 void PageQueue::StartWaiting(const gateway::UserClient* user) {
   Lane& lane = lanes_.at(user);
-  while (lane.running < running_per_user_ && !lane.turns.empty()) {
-    Page page = TakeNext(lane);
+  while (lane.running < running_per_user_ && !lane.waiting.empty()) {
+    Page page = lane.waiting.Pop();
     if (page.exchange->call->ended()) continue;
     if (page.waits_since)
       page.exchange->call->request().waits.queue += Call::Clock::now() - *page.waits_since;
     ++lane.running;
-    lane.scanner->client.AsyncScan(page.range, page.options,
-                                   [self = shared_from_this(), exchange = page.exchange,
-                                    done = std::move(page.done)](Result<ScanPage> result) mutable {
-                                     // The lane stays if `done` asks for another page.
-                                     done(std::move(result));
-                                     --self->lanes_.at(exchange->user.get()).running;
-                                     self->StartWaiting(exchange->user.get());
-                                   });
+    boost::asio::io_context& loop = page.exchange->node.loop;
+    boost::asio::post(loop, [self = shared_from_this(), next = std::move(page)]() mutable {
+      self->Run(std::move(next));
+    });
   }
   if (lane.running == 0) lanes_.erase(user);
 }
+
+// Each page is a handler of its own, so other calls wait for the running pages at most.
+void PageQueue::Run(Page page) {
+  if (std::optional<ScanPage> local = TryLocalPage(page)) return Finish(page, *std::move(local));
+  Lane& lane = lanes_.at(page.exchange->user.get());
+  if (lane.scanner == nullptr) lane.scanner = page.exchange->user->scanners->Acquire();
+  const auto running = std::make_shared<Page>(std::move(page));
+  lane.scanner->client.AsyncScan(running->range, running->options,
+                                 [self = shared_from_this(), running](Result<ScanPage> result) {
+                                   self->Finish(*running, std::move(result));
+                                 });
+}
+
+// The lane stays if `done` asks for another page.
+void PageQueue::Finish(Page& page, Result<ScanPage> result) {
+  page.done(std::move(result));
+  --lanes_.at(page.exchange->user.get()).running;
+  StartWaiting(page.exchange->user.get());
+}
+// NOLINTEND(misc-no-recursion)
 
 }  // namespace quorate::etcd_api::kv

@@ -1,14 +1,14 @@
-// Reads scan pages on a connection of their own, so that they do not delay the user's small calls.
-// A node runs only a few pages per connection at once. The others wait here, and the port's
-// connections take turns.
+// Reads scan pages on this thread if possible, and otherwise on a connection of their own, so that
+// they do not delay the user's small calls. Either way, only a few pages of a user run at once. The
+// others wait here, and the port's connections take turns.
 #pragma once
 
 #include <cstddef>
-#include <deque>
 #include <map>
 #include <memory>
 #include <optional>
 
+#include "base/fair_queue.h"
 #include "quorate/handler.h"
 #include "quorate/read.h"
 #include "src/etcd_api/rpc/exchange.h"
@@ -21,7 +21,7 @@ class PageQueue : public std::enable_shared_from_this<PageQueue> {
     ExchangePtr exchange;
     Range range;
     ScanOptions options;     // the timeout starts when the page's turn comes
-    Handler<ScanPage> done;  // not called if the call has ended by then
+    Handler<ScanPage> done;  // called later, unless the call has ended by its turn
     std::optional<Call::Clock::time_point> waits_since{};  // set by the queue
   };
 
@@ -31,14 +31,14 @@ class PageQueue : public std::enable_shared_from_this<PageQueue> {
 
  private:
   struct Lane {
-    std::shared_ptr<gateway::Scanner> scanner;
-    std::map<const ConnectionUsage*, std::deque<Page>> waiting;
-    std::deque<const ConnectionUsage*> turns;  // the keys of `waiting`
+    std::shared_ptr<gateway::Scanner> scanner;  // null until a page needs the client library
+    FairQueue<const ConnectionUsage*, Fifo<Page>, 1> waiting;
     std::size_t running = 0;
   };
 
-  static Page TakeNext(Lane& lane);
   void StartWaiting(const gateway::UserClient* user);
+  void Run(Page page);
+  void Finish(Page& page, Result<ScanPage> result);
 
   const std::size_t running_per_user_;
   std::map<const gateway::UserClient*, Lane> lanes_;  // of the users that have pages
