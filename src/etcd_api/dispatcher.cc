@@ -71,7 +71,10 @@ Dispatcher::Dispatcher(const Node& node, std::size_t max_clients, CallCounters& 
     : node_(node),
       counters_(counters),
       has_users_(std::move(has_users)),
-      pool_limits_{.pools = node.pools, .port = memory::Port::kEtcd, .max_clients = max_clients},
+      pool_limits_{.pools = node.pools,
+                   .port = memory::Port::kEtcd,
+                   .shared = node.shared,
+                   .max_clients = max_clients},
       clients_(std::make_shared<gateway::ClientPool>(node.loop, PoolOptions(node.client_options),
                                                      pool_limits_)),
       own_(clients_->Get({}, {})),
@@ -86,7 +89,7 @@ Dispatcher::Dispatcher(const Node& node, std::size_t max_clients, CallCounters& 
       node, counters, [this] { return monitor_.HasLostLeader(); }, methods_);
   AddLeaseMethods(node, methods_);
   AddClusterMethods(node, methods_);
-  AddSnapshotMethods(methods_);
+  AddSnapshotMethods(node, methods_);
   AddConcurrencyMethods(node, methods_);
   AddAuthMethods(callers_, *clients_, methods_);
   AddPolicyMethods(node, own_->client, callers_, methods_);

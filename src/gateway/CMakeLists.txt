@@ -1,6 +1,6 @@
 quorate_library(quorate_gateway
   access/access_rules.cc access/host_names.cc
-  clients/client_pool.cc clients/scanner_pool.cc clients/user_client.cc
+  clients/client_pool.cc clients/logins.cc clients/scanner_pool.cc clients/user_client.cc
   health/forwarding_probe.cc
   message/message.cc message/replies.cc
   reads/local_reads.cc

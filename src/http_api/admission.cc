@@ -67,7 +67,7 @@ std::size_t BytesOfCopies(const Route& route, const HttpRequest& request) {
 bool HasStreamShare(const Exchange& exchange, const HttpLoad& load) {
   const std::size_t free = load.stream_limit - std::min(load.stream_limit, load.streams);
   return exchange.request.usage->user.empty() || free >= load.stream_limit / 16 ||
-         *exchange.user_client->event_streams <= free;
+         exchange.user_client->usage->event_streams <= free;
 }
 
 }  // namespace

@@ -46,7 +46,7 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
  public:
   EventStream(const Exchange& exchange, Range range, const std::optional<Token>& from)
       : user_client_(exchange.user_client),
-        streams_of_user_(user_client_->event_streams),
+        user_usage_(user_client_->usage),
         account_(exchange.request.account),
         range_(std::move(range)),
         is_event_source_(IsEventSource(exchange.request)),
@@ -59,9 +59,9 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
     options_.node = exchange.parameters.node;
     options_.request_id = exchange.respond.request_id();
     options_.max_age = exchange.parameters.max_age;
-    ++*streams_of_user_;
+    ++user_usage_->event_streams;
   }
-  ~EventStream() { --*streams_of_user_; }
+  ~EventStream() { --user_usage_->event_streams; }
   EventStream(const EventStream&) = delete;
   EventStream& operator=(const EventStream&) = delete;
 
@@ -184,7 +184,7 @@ class EventStream : public std::enable_shared_from_this<EventStream> {
   }
 
   std::shared_ptr<gateway::UserClient> user_client_;  // until the hub is known
-  const std::shared_ptr<std::size_t> streams_of_user_;
+  const std::shared_ptr<gateway::UserUsage> user_usage_;
   const std::shared_ptr<memory::Account> account_;
   std::shared_ptr<WatchHub> hub_;
   const Range range_;

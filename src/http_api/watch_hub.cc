@@ -89,7 +89,7 @@ Result<std::shared_ptr<WatchHub>> HubFor(gateway::UserClient& user, std::uint32_
   auto shared = std::static_pointer_cast<WatchHub>(user.shared_watch_hub.lock());
   if (shared != nullptr && watch_quota == 0) return shared;
   HttpLoad& load = user.load();
-  if (watch_quota != 0 && *user.event_streams > 1 && !user.memory().HasSpareRoom()) {
+  if (watch_quota != 0 && user.usage->event_streams > 1 && !user.memory().HasSpareRoom()) {
     load.CountRejection(HttpLoad::Limit::kMemory);
     return tl::make_unexpected(internal::MakeError(
         ErrorCode::kTooMany, ErrorClass::kNotExecuted,

@@ -64,6 +64,7 @@ void Account::ChangeUser(std::string_view user) {
   user_ = user.empty() ? nullptr : pool_->CountersOf(user);
   if (user_ != nullptr) user_->held.fetch_add(reported_, std::memory_order_relaxed);
   SetOverhead(overhead);
+  if (on_user_) on_user_(user_name_);
   pool_->OnRelease();  // for the former user
 }
 

@@ -4,6 +4,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstddef>
+#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -33,6 +34,11 @@ class Account {
   // the caller, because unrelated clients may otherwise share a name.
   void SetUser(std::string_view user) {
     if (user != user_name_) ChangeUser(user);
+  }
+
+  // Calls `observer` with the new name after each change of the user.
+  void ObserveUser(std::function<void(const std::string&)> observer) {
+    on_user_ = std::move(observer);
   }
 
   // The fixed cost of the connection, which its port charges to the pool. It counts towards the
@@ -66,6 +72,7 @@ class Account {
   void StartProbation() { probation_ends_ = Clock::now() + kProbation; }
 
   std::size_t held() const { return held_; }
+  std::size_t held_by_user() const { return user_ == nullptr ? 0 : user_->held.load(); }
   bool has_waiters() const { return waiters_ > 0; }
   bool has_user() const { return user_ != nullptr; }
   const std::string& user() const { return user_name_; }
@@ -85,7 +92,6 @@ class Account {
   }
   void Report();
   void ChangeUser(std::string_view user);
-  std::size_t held_by_user() const { return user_ == nullptr ? 0 : user_->held.load(); }
   PoolState pool() const { return pool_->State(port_); }
   HolderState State(std::size_t claimed) const;
   Decision DecisionOn(const Claim& claim) const {
@@ -103,6 +109,7 @@ class Account {
   const Port port_;
   std::string user_name_;
   std::shared_ptr<Pool::User> user_;  // null without a user
+  std::function<void(const std::string&)> on_user_;
   std::size_t held_ = 0;
   std::size_t reported_ = 0;  // to the shared counters; at least held_
   std::size_t overhead_ = 0;

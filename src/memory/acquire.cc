@@ -24,6 +24,7 @@ class WaitQueue : public std::enable_shared_from_this<WaitQueue> {
   WaitQueue(WaitQueue&&) = delete;
   ~WaitQueue() {
     for (const auto& pool : pools_) pool->CancelWake(this);
+    for (const auto& [id, waiter] : waiters_) KeptBeside(waiter.need) -= waiter.need.kept_bytes;
   }
 
   Ticket Add(Need need, Acquired done);
@@ -61,6 +62,9 @@ class WaitQueue : public std::enable_shared_from_this<WaitQueue> {
   // A grant starts a read, so other handlers run after this many.
   static constexpr int kGrantsPerPass = 32;
 
+  static Pool::Counter& KeptBeside(const Need& need) {
+    return need.account->pool_->kept(need.account->port());
+  }
   Line& LineOf(const Need& need);
   void RunAt(Clock::time_point time);
   void Pass();
@@ -81,14 +85,13 @@ class WaitQueue : public std::enable_shared_from_this<WaitQueue> {
   std::optional<Precedence> precedence_;
   std::uint64_t preferred_ = 0;  // the waiter that has the precedence
   std::uint64_t last_id_ = 0;
-  std::size_t kept_bytes_ = 0;
   Clock::time_point next_pass_;  // the earliest time
   Clock::time_point timer_due_ = Clock::time_point::max();
   boost::asio::steady_timer timer_;
 };
 
 Ticket WaitQueue::Add(Need need, Acquired done) {
-  if (need.kept_bytes > 0 && !need.account->Allows({Purpose::kWait, 0, kept_bytes_})) {
+  if (need.kept_bytes > 0 && !need.account->Allows({Purpose::kWait, 0, KeptBeside(need)})) {
     need.deadline = {};
     need.kept_bytes = 0;
   }
@@ -99,7 +102,7 @@ Ticket WaitQueue::Add(Need need, Acquired done) {
   line.ids.insert(ticket.id_);
   deadlines_.emplace(need.deadline, ticket.id_);
   pools_.insert(need.account->pool_);
-  kept_bytes_ += need.kept_bytes;
+  KeptBeside(need) += need.kept_bytes;
   ++need.account->waiters_;
   const bool modest = need.account->IsModest(need.bytes);
   waiters_.emplace(ticket.id_, Waiter{std::move(need), std::move(done), &line, modest});
@@ -115,7 +118,7 @@ Acquired WaitQueue::Remove(std::uint64_t id) {
   Waiter& waiter = entry.mapped();
   waiter.line->ids.erase(id);
   deadlines_.erase({waiter.need.deadline, id});
-  kept_bytes_ -= waiter.need.kept_bytes;
+  KeptBeside(waiter.need) -= waiter.need.kept_bytes;
   --waiter.need.account->waiters_;
   RunAt(next_pass_);
   return std::move(waiter.done);

@@ -84,7 +84,7 @@ enum class Purpose : std::uint8_t {
   kPromise,          // the bound of a write's result, which is not charged; others: all promises
   kDrainingPromise,  // the same for a write whose execution frees about as much
   // Single uses.
-  kWait,          // a wait that keeps memory; others: what the thread's waiters keep
+  kWait,          // a wait that keeps memory; others: what the port's waiters keep
   kGuessedReply,  // a reservation for a reply of unknown size
   kResultBurst,   // many writes at once, before the size of their results is known
   kOverhead,      // the fixed cost of a connection

@@ -33,14 +33,17 @@ PoolState Pool::State(Port port) const {
           .awaited = awaited()};
 }
 
-std::size_t Pool::awaited() const {
-  std::size_t most = 0;
-  for (const Counter& bytes : awaited_) most = std::max(most, bytes.load());
-  return most;
-}
-
-void Pool::SetAwaited(Port port, std::size_t bytes) {
-  if (awaited_.at(static_cast<std::size_t>(port)).exchange(bytes) > bytes) OnRelease();
+void Pool::SetAwaited(const void* owner, std::size_t bytes) {
+  bool has_fallen = false;
+  {
+    const MutexLock lock(mutex_);
+    awaited_[owner] = bytes;
+    if (bytes == 0) awaited_.erase(owner);
+    std::size_t most = 0;
+    for (const auto& [thread, amount] : awaited_) most = std::max(most, amount);
+    has_fallen = most_awaited_.exchange(most) > most;
+  }
+  if (has_fallen) OnRelease();
 }
 
 void Pool::WakeOnRelease(const void* owner, std::function<void()> wake) {

@@ -37,8 +37,11 @@ class Pool {
   PoolState State(Port port) const;
 
   // The room that large holders must leave for a waiter with precedence (precedence.h), or 0.
-  std::size_t awaited() const;
-  void SetAwaited(Port port, std::size_t bytes);
+  std::size_t awaited() const { return most_awaited_; }
+  // Each thread is an `owner`, and the largest amount counts.
+  void SetAwaited(const void* owner, std::size_t bytes);
+  // What the waiters of a port keep while they wait (Need::kept_bytes).
+  Counter& kept(Port port) { return kept_.at(static_cast<std::size_t>(port)); }
 
   // The next release of memory calls `wake` once, on the releasing thread and under the pool's
   // lock. It replaces an earlier function of the same `owner`.
@@ -66,10 +69,12 @@ class Pool {
   const std::size_t limit_;
   const std::size_t native_limit_;
   mutable std::array<Counter, kPorts> used_{};
-  std::array<Counter, kPorts> awaited_{};
-  Counter forwarded_{0};  // the part of Port::kNative that gateways hold
+  std::array<Counter, kPorts> kept_{};
+  Counter most_awaited_{0};  // in `awaited_`
+  Counter forwarded_{0};     // the part of Port::kNative that gateways hold
   std::atomic<bool> has_wakers_{false};
   Mutex mutex_;
+  std::map<const void*, std::size_t> awaited_ QUORATE_GUARDED_BY(mutex_);  // without zeros
   std::map<const void*, std::function<void()>> wakers_ QUORATE_GUARDED_BY(mutex_);
   std::map<std::string, std::weak_ptr<User>, std::less<>> users_ QUORATE_GUARDED_BY(mutex_);
   std::size_t users_after_sweep_ QUORATE_GUARDED_BY(mutex_) = 0;

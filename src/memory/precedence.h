@@ -1,6 +1,6 @@
 // Keeps a stream of smaller replies from starving a larger one.
 //
-// While the oldest waiter of a port has precedence, every large holder needs as much room as that
+// While the oldest waiter of a thread has precedence, every large holder needs as much room as that
 // waiter, so all become eligible together and their turns decide. That much memory may never be
 // free. The precedence therefore lapses when the pool stops draining.
 #pragma once
@@ -24,7 +24,7 @@ class Precedence {
 
   Precedence(std::shared_ptr<Pool> pool, Port port) : pool_(std::move(pool)), port_(port) {}
   Precedence(Precedence&&) = delete;
-  ~Precedence() { pool_->SetAwaited(port_, 0); }
+  ~Precedence() { pool_->SetAwaited(this, 0); }
 
   // The next waiter gets the whole patience.
   void OnGranted() { next_goal_ = SIZE_MAX; }
@@ -35,7 +35,7 @@ class Precedence {
       lapses_at_ = now + kPatience;
     }
     const bool holds = now < lapses_at_;
-    pool_->SetAwaited(port_, holds ? std::min(bytes, pool_->limit(port_) / kMaxIdleDivisor) : 0);
+    pool_->SetAwaited(this, holds ? std::min(bytes, pool_->limit(port_) / kMaxIdleDivisor) : 0);
     return holds ? lapses_at_ : Clock::time_point::max();
   }
 

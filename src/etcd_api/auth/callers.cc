@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "src/etcd_api/auth/token.h"
+#include "src/etcd_api/rpc/atomic_max.h"
 #include "src/gateway/access/access_rules.h"
 
 namespace quorate::etcd_api {
@@ -60,7 +61,8 @@ Callers::Callers(const Node& node, Client& own)
       }),
       catch_up_([&node, &own](SharedRead<HistoryPage>::Done done) {
         own.AsyncReadHistory({.timeout = kAccessReadTimeout, .node = node.id}, std::move(done));
-      }) {}
+      }),
+      newest_index_(node.shared->Get<std::atomic<std::uint64_t>>("access index")) {}
 
 std::optional<Callers::Identity> Callers::Identify(const HttpRequest& request) {
   if (!supports_users_) return SignIn{};
@@ -68,7 +70,7 @@ std::optional<Callers::Identity> Callers::Identify(const HttpRequest& request) {
   if (token.empty()) return IdentifyWithoutToken(request);
   if (!enforced_) return std::nullopt;  // the token suggests that this has changed
   const auto age = Clock::now() - read_at_;
-  if (age > kMaxKeysAge) return std::nullopt;
+  if (age > kMaxKeysAge || index_ < *newest_index_) return std::nullopt;
   if (age > kRefreshKeysAfter && !std::exchange(refreshing_, true)) {
     ReadAccess([this](const Result<Access>& /*access*/) { refreshing_ = false; });
   }
@@ -108,6 +110,7 @@ void Callers::ReadAccess(SharedRead<Access>::Done done) {
     if (access) {
       enforced_ = access->enforced;
       if (std::exchange(index_, access->index) != access->index) token_keys_ = access->token_keys;
+      RaiseTo(*newest_index_, index_);
       read_at_ = Clock::now();
     }
     done(access);

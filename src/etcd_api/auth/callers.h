@@ -2,10 +2,12 @@
 // in that order. The nodes then check permissions and quotas as for any other client.
 #pragma once
 
+#include <atomic>
 #include <chrono>
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -53,6 +55,8 @@ class Callers {
   SharedRead<Access> access_read_;
   SharedRead<HistoryPage> catch_up_;  // a strong read at this node
   std::uint64_t index_ = 0;           // Access::index
+  // The highest `index_` of all threads, so that a change on one of them takes effect on all.
+  const std::shared_ptr<std::atomic<std::uint64_t>> newest_index_;
   bool enforced_ = false;
   std::map<std::string, std::string> token_keys_;
   Clock::time_point read_at_;  // of the fields above

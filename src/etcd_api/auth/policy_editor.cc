@@ -46,9 +46,12 @@ void PolicyEditor::Fail(Queue& queue, const Reason& reason) {
 }
 
 PolicyEditor::PolicyEditor(const Node& node, Client& own, Callers& callers)
-    : node_(node), callers_(callers), catch_up_([&node, &own](SharedRead<HistoryPage>::Done done) {
+    : node_(node),
+      callers_(callers),
+      catch_up_([&node, &own](SharedRead<HistoryPage>::Done done) {
         own.AsyncReadHistory({.timeout = kPolicyCatchUpTimeout, .node = node.id}, std::move(done));
-      }) {}
+      }),
+      shared_(node.shared->Get<Shared>()) {}
 
 void PolicyEditor::Read(const ExchangePtr& exchange, SharedRead<Access>::Done done) {
   catch_up_.Then([this, exchange, done = std::move(done)](const Result<HistoryPage>& state) {
@@ -77,7 +80,7 @@ void PolicyEditor::Submit(Job job) {
     if (!access) return job.exchange->Fail(access.error());
     const auto allowed = policy::ValidateAdministrator(*access);
     if (!allowed) return job.exchange->Fail(allowed.error());
-    if (jobs_ >= kMaxQueuedEdits) return job.exchange->Fail(TooManyEditsStatus());
+    if (shared_->jobs >= kMaxQueuedEdits) return job.exchange->Fail(TooManyEditsStatus());
     job.exchange->permit.LeaveLane();
     Enqueue(job);
   });
@@ -86,7 +89,7 @@ void PolicyEditor::Submit(Job job) {
 void PolicyEditor::Enqueue(Job job) {
   Queue& queue = queues_[job.queue];
   queue.push_back(std::move(job));
-  ++jobs_;
+  ++shared_->jobs;
   if (queue.size() == 1) Start(queue);
 }
 
@@ -104,10 +107,11 @@ void PolicyEditor::HashNextPassword() {
   };
   if (IsAbandoned(queue.front())) return finish({});
   try {
-    hashing_ =
-        std::async(std::launch::async, [finish, password = queue.front().password.value_or("")] {
-          finish(etcd_access::BcryptHash(password));
-        });
+    hashing_ = std::async(std::launch::async, [finish, shared = shared_,
+                                               password = queue.front().password.value_or("")] {
+      const MutexLock lock(shared->hashing);
+      finish(etcd_access::BcryptHash(password));
+    });
   } catch (const std::system_error&) {
     finish({});
   }
@@ -181,7 +185,7 @@ void PolicyEditor::Succeed(Queue& queue, std::uint64_t index) {
 PolicyEditor::Job PolicyEditor::Pop(Queue& queue) {
   Job job = std::move(queue.front());
   queue.pop_front();
-  --jobs_;
+  --shared_->jobs;
   if (queue.empty()) {
     queues_.erase(job.queue);
   } else {

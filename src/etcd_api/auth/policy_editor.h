@@ -2,9 +2,11 @@
 //
 // A native change replaces whole users and roles. Each is therefore conditional on those that it
 // was planned for, and is planned again after a conflict. Changes that would conflict share a
-// queue, and the queues run concurrently. At most one password is being hashed.
+// queue, and the queues run concurrently. At most one password is being hashed. Each thread of the
+// port has its own queues, whose changes conflict like those of different members.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -15,6 +17,7 @@
 #include <optional>
 #include <string>
 
+#include "client/common/mutex.h"
 #include "src/etcd_api/auth/callers.h"
 #include "src/etcd_api/auth/policy_rules.h"
 #include "src/etcd_api/rpc/exchange.h"
@@ -45,6 +48,11 @@ class PolicyEditor : public std::enable_shared_from_this<PolicyEditor> {
 
  private:
   using Queue = std::deque<Job>;
+  // For all threads of the port.
+  struct Shared {
+    std::atomic<std::size_t> jobs = 0;
+    Mutex hashing;  // only the threads that hash take it
+  };
 
   void Enqueue(Job job);
   void HashNextPassword();
@@ -68,7 +76,7 @@ class PolicyEditor : public std::enable_shared_from_this<PolicyEditor> {
   Callers& callers_;
   SharedRead<HistoryPage> catch_up_;  // a strong read at this node
   std::map<std::string, Queue> queues_;
-  std::size_t jobs_ = 0;
+  const std::shared_ptr<Shared> shared_;
   std::multimap<Call::Clock::time_point, Queue*> to_read_;  // by the arrival of the first job
   std::size_t reading_ = 0;
   std::deque<Queue*> to_hash_;  // the first one's password is being hashed

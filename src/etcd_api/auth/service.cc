@@ -48,7 +48,7 @@ void CheckPassword(TokenAuthority& tokens, gateway::ClientPool& clients,
   if (user == nullptr) return exchange->Fail(TooManyPasswordsStatus());
   auto options = exchange->options<CallOptions>();
   options.node = exchange->node.id;  // the port verifies tokens with the keys of its own node
-  const bool pooled = clients.IsVerified(credentials, request.remote_address);
+  const bool pooled = !user->is_temporary();
   user->client.AsyncReadAccess(options, [&tokens, &clients, exchange, credentials, user,
                                          pooled](const Result<Access>& access) {
     if (access && exchange->call->ended()) return;

@@ -139,9 +139,9 @@ Method ContenderMethod(const kv::ListsPtr& lists) {
   }};
 }
 
-void AddMethods(MethodTable& table) {
+void AddMethods(const Node& node, MethodTable& table) {
   // With page queues of their own, locks do not wait for the lists of the KV service.
-  const auto lists = std::make_shared<kv::Lists>();
+  const auto lists = std::make_shared<kv::Lists>(node.shared->Get<kv::ListMemory::Shared>("locks"));
   table.Add("/v3lockpb.Lock/Lock", ContenderMethod<LockCall>(lists));
   table.AddUnary<pb::UnlockRequest>("/v3lockpb.Lock/Unlock", Unlock);
   table.Add("/v3electionpb.Election/Campaign", ContenderMethod<CampaignCall>(lists));
@@ -160,8 +160,8 @@ void AddMethods(MethodTable& table) {
 }  // namespace
 }  // namespace concurrency
 
-void AddConcurrencyMethods(const Node& /*node*/, MethodTable& table) {
-  concurrency::AddMethods(table);
+void AddConcurrencyMethods(const Node& node, MethodTable& table) {
+  concurrency::AddMethods(node, table);
 }
 
 }  // namespace quorate::etcd_api

@@ -56,13 +56,13 @@ memory::Charge ListMemory::Take() {
 
 bool ListMemory::AskBesideOthers(std::size_t bytes) {
   if (bytes <= memory::kSmallConnectionBytes) return true;
-  const std::size_t& total = TotalFor(bytes);
+  const auto& total = TotalFor(bytes);
   const std::size_t own = &total == &TotalFor(charge_.bytes()) ? charge_.bytes() : 0;
   const std::size_t growth = bytes - std::min(bytes, charge_.bytes());
   return charge_.account()->Ask({memory::Purpose::kList, growth, total - own});
 }
 
-std::size_t& ListMemory::TotalFor(std::size_t bytes) const {
+std::atomic<std::size_t>& ListMemory::TotalFor(std::size_t bytes) const {
   return bytes > ModestLimit() ? shared_.large_bytes : shared_.modest_bytes;
 }
 

@@ -11,6 +11,7 @@
 // (memory/policy.h) may go beyond the limit, so that a crowd of other callers does not delay it.
 #pragma once
 
+#include <atomic>
 #include <cstddef>
 #include <memory>
 #include <utility>
@@ -21,11 +22,11 @@ namespace quorate::etcd_api::kv {
 
 class ListMemory {
  public:
-  // What all responses share. It must outlive them.
+  // What the responses of all threads share. It must outlive them.
   struct Shared {
-    bool restarted = false;  // a large response is being collected again
-    std::size_t modest_bytes = 0;
-    std::size_t large_bytes = 0;
+    std::atomic<bool> restarted = false;  // a large response is being collected again
+    std::atomic<std::size_t> modest_bytes = 0;
+    std::atomic<std::size_t> large_bytes = 0;
   };
 
   ListMemory(std::shared_ptr<memory::Account> account, Shared& shared)
@@ -49,7 +50,7 @@ class ListMemory {
  private:
   bool AskBesideOthers(std::size_t bytes);
   std::size_t ModestLimit() const { return charge_.account()->modest_limit(); }
-  std::size_t& TotalFor(std::size_t bytes) const;
+  std::atomic<std::size_t>& TotalFor(std::size_t bytes) const;
   void Add(memory::Charge more);
   memory::Charge Remove(std::size_t bytes);
 

@@ -41,8 +41,8 @@ void AddValidated(MethodTable& table, std::string_view name, const ListsPtr& lis
 }  // namespace
 }  // namespace kv
 
-void AddKvMethods(const Node& /*node*/, MethodTable& table) {
-  const auto lists = std::make_shared<kv::Lists>();
+void AddKvMethods(const Node& node, MethodTable& table) {
+  const auto lists = std::make_shared<kv::Lists>(node.shared->Get<kv::ListMemory::Shared>("kv"));
   kv::AddValidated(table, "/etcdserverpb.KV/Range", lists, kv::HandleRange);
   kv::AddValidated(table, "/etcdserverpb.KV/Put", lists, kv::HandlePut);
   kv::AddValidated(table, "/etcdserverpb.KV/DeleteRange", lists, kv::HandleDeleteRange);

@@ -34,11 +34,13 @@ struct PageQueues {
   const std::shared_ptr<PageQueue> later = std::make_shared<PageQueue>(kLaterPagesAtOnce);
 };
 
-// What all calls share.
+// What all calls of a thread share.
 struct Lists {
+  explicit Lists(std::shared_ptr<ListMemory::Shared> of_port) : memory(std::move(of_port)) {}
+
   PageQueues modest_callers;  // whose memory account is a modest holder
   PageQueues other_callers;
-  ListMemory::Shared memory;
+  const std::shared_ptr<ListMemory::Shared> memory;
   CountCache counts;
   std::size_t txns_with_values = 0;  // running, and without deferred gets (write_plan.h)
   // By caller: the running writes whose replies may have values.
@@ -56,7 +58,7 @@ struct View {
   View(ExchangePtr call, ListsPtr shared)
       : exchange(std::move(call)),
         lists(std::move(shared)),
-        memory(exchange->call->memory(), lists->memory) {}
+        memory(exchange->call->memory(), *lists->memory) {}
 
   // Drops all results, before the call starts again.
   void Release() {

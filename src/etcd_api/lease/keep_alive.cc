@@ -62,9 +62,11 @@ class KeepAliveStream final : public Call::Listener,
 
   void Renew(Renewal& renewal) {
     if (renewal.id == 0) return OnUnknownLease(renewal);
+    const auto id = static_cast<std::uint64_t>(renewal.id);
+    auto options = exchange_->options<WriteOptions>();
+    options.caller = usage_->renewals.ObserveAsGateway(id, options.caller);
     exchange_->client().AsyncRenewLease(
-        static_cast<std::uint64_t>(renewal.id), exchange_->options<WriteOptions>(),
-        [self = shared_from_this(), &renewal](const Result<LeaseReply>& reply) {
+        id, options, [self = shared_from_this(), &renewal](const Result<LeaseReply>& reply) {
           if (!reply) return self->OnError(renewal, reply.error());
           renewal.ttl = std::chrono::floor<std::chrono::seconds>(reply->ttl);
           self->Complete(renewal, reply->write.revision);
@@ -108,12 +110,14 @@ class KeepAliveStream final : public Call::Listener,
   void Count(std::size_t renewals) {
     const std::size_t change = renewals - std::exchange(counted_, renewals);  // may wrap around
     usage_->keep_alives += change;
+    const MutexLock lock(counts_->mutex);
     counts_->total += change;
     if (!user_.empty() && (counts_->by_user[user_] += change) == 0) counts_->by_user.erase(user_);
   }
 
   bool HasShare() const {
     if (usage_->keep_alives < kGuaranteedRenewals) return true;
+    const MutexLock lock(counts_->mutex);
     const auto user = counts_->by_user.find(user_);
     const std::size_t held = user != counts_->by_user.end() ? user->second : usage_->keep_alives;
     return (held + counts_->total) * kRenewalBytes < kKeepAliveMemoryBytes;

@@ -6,6 +6,7 @@
 #include <memory>
 #include <string>
 
+#include "client/common/mutex.h"
 #include "src/etcd_api/rpc/call.h"
 #include "src/etcd_api/rpc/exchange.h"
 
@@ -15,10 +16,11 @@ namespace quorate::etcd_api::lease_service {
 // as it leaves free. Its streams read further requests as earlier ones complete.
 inline constexpr std::size_t kKeepAliveMemoryBytes = 32 << 20;
 
-// The keep-alives in flight on one port.
+// The keep-alives in flight on all threads of the port.
 struct KeepAliveCounts {
-  std::size_t total = 0;
-  std::map<std::string, std::size_t> by_user;
+  Mutex mutex;
+  std::size_t total QUORATE_GUARDED_BY(mutex) = 0;
+  std::map<std::string, std::size_t> by_user QUORATE_GUARDED_BY(mutex);
 };
 
 std::shared_ptr<Call::Listener> StartKeepAlive(ExchangePtr exchange,

@@ -164,10 +164,10 @@ void ListLeases(const ExchangePtr& exchange, std::uint64_t after,
 }  // namespace
 }  // namespace lease_service
 
-void AddLeaseMethods(const Node& /*node*/, MethodTable& table) {
+void AddLeaseMethods(const Node& node, MethodTable& table) {
   table.AddUnary<pb::LeaseGrantRequest>("/etcdserverpb.Lease/LeaseGrant", lease_service::Grant);
   table.AddUnary<pb::LeaseRevokeRequest>("/etcdserverpb.Lease/LeaseRevoke", lease_service::Revoke);
-  const auto counts = std::make_shared<lease_service::KeepAliveCounts>();
+  const auto counts = node.shared->Get<lease_service::KeepAliveCounts>();
   table.Add("/etcdserverpb.Lease/LeaseKeepAlive", {.start = [counts](ExchangePtr exchange) {
               return lease_service::StartKeepAlive(std::move(exchange), counts);
             }});

@@ -16,6 +16,7 @@
 #include "src/etcd_api/rpc/reported_state.h"
 #include "src/etcd_api/rpc/version.h"
 #include "src/gateway/message/call_inbox.h"
+#include "src/gateway/message/shared_objects.h"
 #include "src/gateway/reads/node_reader.h"
 #include "src/memory/pool.h"
 
@@ -27,7 +28,7 @@ namespace quorate::etcd_api {
 
 class Store;
 
-// It outlives the services and their pending handlers.
+// Each thread of the port has one. It outlives the services and their pending handlers.
 struct Node {
   boost::asio::io_context& loop;
   std::uint64_t id = 0;
@@ -65,7 +66,9 @@ struct Node {
   std::shared_ptr<const KeySet> global_keys{};
   gateway::CallInbox* call_inbox = nullptr;
   gateway::NodeReaders* readers = nullptr;
-  mutable ReportedState reported{};
+  // The same for all threads of the port.
+  std::shared_ptr<gateway::SharedObjects> shared = std::make_shared<gateway::SharedObjects>();
+  mutable ReportedState reported{*shared};
 };
 
 }  // namespace quorate::etcd_api

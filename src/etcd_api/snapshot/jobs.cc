@@ -46,11 +46,12 @@ void Job::Cancel() {
 }
 
 bool JobQueue::Add(std::shared_ptr<Job> job, std::function<void()> work) {
-  if (CountWaiting() >= kMaxWaiting) return false;
+  const MutexLock lock(mutex_);
+  RemoveCancelled();
+  if (waiting_.size() >= kMaxWaiting) return false;
   if (threads_.size() < max_threads_) {
     threads_.emplace_back([this](const std::stop_token& stop) { Run(stop); });
   }
-  const MutexLock lock(mutex_);
   waiting_.push_back({std::move(job), std::move(work)});
   added_.notify_one();
   return true;
@@ -58,8 +59,12 @@ bool JobQueue::Add(std::shared_ptr<Job> job, std::function<void()> work) {
 
 std::size_t JobQueue::CountWaiting() {
   const MutexLock lock(mutex_);
-  std::erase_if(waiting_, [](const Entry& entry) { return entry.job->cancelled(); });
+  RemoveCancelled();
   return waiting_.size();
+}
+
+void JobQueue::RemoveCancelled() {
+  std::erase_if(waiting_, [](const Entry& entry) { return entry.job->cancelled(); });
 }
 
 void JobQueue::Run(const std::stop_token& stop) {

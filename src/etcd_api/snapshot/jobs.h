@@ -53,7 +53,7 @@ class Job {
   std::deque<std::string> messages_ QUORATE_GUARDED_BY(mutex_);
 };
 
-// Runs jobs in order, on threads that start on demand.
+// Runs jobs in order, on threads that start on demand. Thread-safe.
 class JobQueue {
  public:
   static constexpr std::size_t kMaxWaiting = 16;
@@ -61,9 +61,8 @@ class JobQueue {
   JobQueue(const char* thread_name, std::size_t threads)
       : thread_name_(thread_name), max_threads_(threads) {}
 
-  // Returns false if too many jobs wait. For one thread.
+  // Returns false if too many jobs wait.
   bool Add(std::shared_ptr<Job> job, std::function<void()> work);
-  // Thread-safe.
   std::size_t CountWaiting();
 
  private:
@@ -72,6 +71,7 @@ class JobQueue {
     std::function<void()> work;
   };
 
+  void RemoveCancelled() QUORATE_REQUIRES(mutex_);
   void Run(const std::stop_token& stop);
   std::optional<Entry> AwaitEntry(const std::stop_token& stop);
 
@@ -80,7 +80,8 @@ class JobQueue {
   Mutex mutex_;
   std::condition_variable_any added_;
   std::deque<Entry> waiting_ QUORATE_GUARDED_BY(mutex_);
-  std::vector<std::jthread> threads_;  // destroying them cancels their jobs
+  std::vector<std::jthread> threads_
+      QUORATE_GUARDED_BY(mutex_);  // destroying them cancels their jobs
 };
 
 }  // namespace quorate::etcd_api

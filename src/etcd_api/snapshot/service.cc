@@ -62,8 +62,8 @@ storage::Status SendSnapshot(StoreTask& task, Scratch& scratch, JobQueue& queue,
 
 }  // namespace
 
-void AddSnapshotMethods(MethodTable& table) {
-  const auto snapshots = std::make_shared<JobQueue>("etcd snapshot", kSnapshotWorkers);
+void AddSnapshotMethods(const Node& node, MethodTable& table) {
+  const auto snapshots = node.shared->Get<JobQueue>("snapshots", "etcd snapshot", kSnapshotWorkers);
   const auto start_snapshot = [snapshots](const ExchangePtr& exchange) {
     const auto work = [&store = *exchange->node.store, &queue = *snapshots,
                        version = ClusterVersionOf(exchange->node.version)](StoreTask& task) {
@@ -73,7 +73,7 @@ void AddSnapshotMethods(MethodTable& table) {
   };
   table.Add("/etcdserverpb.Maintenance/Snapshot", {.start = start_snapshot});
 
-  const auto hashes = std::make_shared<JobQueue>("etcd hash", kHashWorkers);
+  const auto hashes = node.shared->Get<JobQueue>("hashes", "etcd hash", kHashWorkers);
   const auto add_hash = [&](std::string_view name, Status (*work)(StoreTask&)) {
     const auto start = [hashes, work](const ExchangePtr& exchange) {
       return StartStoreCall(exchange, {.queue = *hashes, .is_backup = false, .work = work});

@@ -14,6 +14,6 @@
 namespace quorate::etcd_api {
 
 // The table owns the workers. Destroy it before Node::loop and Node::store.
-void AddSnapshotMethods(MethodTable& table);
+void AddSnapshotMethods(const Node& node, MethodTable& table);
 
 }  // namespace quorate::etcd_api

@@ -23,7 +23,8 @@ class Service : public std::enable_shared_from_this<Service> {
  public:
   Service(const Node& node, CallCounters& counters, std::function<bool()> has_lost_leader)
       : bound_(std::min(kLeaderBound, SerializableBound(node).value_or(kLeaderBound))),
-        registry_(std::make_shared<Registry>(counters.watches)),
+        registry_(
+            std::make_shared<Registry>(counters.watches, node.shared->Get<Registry::Totals>())),
         has_lost_leader_(std::move(has_lost_leader)),
         timer_(node.loop),
         drain_timer_(node.loop) {}

@@ -1,5 +1,8 @@
 #include "src/gateway/clients/client_pool.h"
 
+#include <chrono>
+#include <string_view>
+
 #include "client/call/strand.h"
 
 namespace quorate::gateway {
@@ -7,13 +10,16 @@ namespace {
 
 // A client that is not used between two sweeps is evicted.
 constexpr std::chrono::minutes kPoolSweepInterval{5};
-constexpr std::chrono::minutes kGuessMemory{1};  // as long as a lockout at the nodes
-constexpr std::size_t kMaxGuessRecords = 10'000;
-// Further addresses also share the client, except after a wrong guess.
-constexpr std::size_t kMaxAddressesPerUser = 4'096;
-constexpr std::size_t kMaxVerifications = 512;
-constexpr std::size_t kMaxVerificationsPerAddress = 128;
-constexpr std::size_t kMaxVerificationsPerUser = 16;  // from one address
+
+// The accounts of a port's threads have the same user, whose total is then that of the port. No
+// real user can have such a name.
+std::shared_ptr<memory::Account> NewPortAccount(const HttpLoad& load, std::string_view purpose) {
+  auto account = load.NewAccount();
+  account->SetUser(std::string(memory::kUnknownUser)
+                       .append(load.port == memory::Port::kEtcd ? " etcd " : " http ")
+                       .append(purpose));
+  return account;
+}
 
 }  // namespace
 
@@ -21,55 +27,43 @@ ClientPool::ClientPool(boost::asio::io_context& loop, Options options, HttpLoad&
     : loop_(internal::DeclareSingleThreaded(loop)),
       options_(std::move(options)),
       load_(load),
-      memory_(load.NewAccount()),
-      temporary_memory_(load.NewAccount()),
+      logins_(load.shared->Get<Logins>()),
+      totals_(load.shared->Get<Totals>()),
+      memory_(NewPortAccount(load, "clients")),
+      temporary_memory_(NewPortAccount(load, "temporary clients")),
       own_(std::make_shared<UserClient>(loop, options_, load, memory_,
                                         UserClient::Lifetime::kPooled)),
       sweep_timer_(loop) {}
 
 std::shared_ptr<UserClient> ClientPool::Get(const SignIn& credentials, const Address& from) {
   if (credentials.user.empty()) return own_;
-  if (credentials.secret.empty()) {
-    const Entry* entry = FindOrAdd(credentials);
-    if (entry != nullptr) return entry->user_client;
-    return MakeClient(credentials, credentials.user, UserClient::Lifetime::kTemporary);
+  if (!credentials.secret.empty()) return GetWithPassword(credentials, from);
+  const Entry* entry = FindOrAdd(credentials);
+  if (entry != nullptr) return entry->user_client;
+  return MakeClient(credentials, credentials.user, UserClient::Lifetime::kTemporary);
+}
+
+std::shared_ptr<UserClient> ClientPool::GetWithPassword(const SignIn& credentials,
+                                                        const Address& from) {
+  const Key key = Logins::KeyOf(credentials);
+  const auto found = by_user_.find(key);
+  if (found != by_user_.end() && found->second.addresses.contains(from)) {
+    found->second.used = true;
+    return found->second.user_client;
   }
-  if (!HasRoomFor(credentials, from)) return nullptr;
-  const auto found = by_user_.find(KeyOf(credentials));
-  if (found == by_user_.end() || !Admit(found->second, credentials.user, from)) {
-    return Verify(credentials, from);
-  }
-  found->second.used = true;
-  return found->second.user_client;
+  if (!logins_->HasRoomFor(key, from, temporary_memory_.HasRoom())) return nullptr;
+  Entry* entry = logins_->Admit(key, from, Logins::Clock::now()) ? FindOrAdd(credentials) : nullptr;
+  if (entry == nullptr) return Verify(credentials, from);
+  if (entry->addresses.size() < Logins::kMaxAddressesPerUser) entry->addresses.insert(from);
+  return entry->user_client;
 }
 
 bool ClientPool::IsVerified(const SignIn& credentials, const Address& from) const {
   if (credentials.secret.empty()) return true;
-  const auto found = by_user_.find(KeyOf(credentials));
-  return found != by_user_.end() && found->second.addresses.contains(from);
-}
-
-// A password that only other addresses have presented gets no exemption, which would confirm a
-// guess without counting it.
-bool ClientPool::HasRoomFor(const SignIn& credentials, const Address& from) const {
-  if (verifying_.empty() || IsVerified(credentials, from)) return true;
-  if (verifying_.contains({KeyOf(credentials), from})) return true;
-  std::size_t of_address = 0;
-  std::size_t of_user = 0;
-  for (const auto& [attempt, client] : verifying_) {
-    if (attempt.second != from) continue;
-    ++of_address;
-    if (std::get<0>(attempt.first) == credentials.user) ++of_user;
-  }
-  if (of_user > 0 && !temporary_memory_.HasRoom()) return false;
-  // A flood can fill only half of the places, except with one attempt from each address.
-  const std::size_t places = of_address == 0 ? kMaxVerifications : kMaxVerifications / 2;
-  return verifying_.size() < places && of_address < kMaxVerificationsPerAddress &&
-         of_user < kMaxVerificationsPerUser;
-}
-
-ClientPool::Key ClientPool::KeyOf(const SignIn& credentials) {
-  return {credentials.user, credentials.secret, credentials.token_key};
+  const Key key = Logins::KeyOf(credentials);
+  const auto found = by_user_.find(key);
+  return (found != by_user_.end() && found->second.addresses.contains(from)) ||
+         logins_->IsVerified(key, from);
 }
 
 // The label becomes part of the client's name in the nodes' logs and statistics.
@@ -87,17 +81,19 @@ std::shared_ptr<UserClient> ClientPool::MakeClient(const SignIn& credentials,
 // Returns null if the pool is full. Evicting a client instead would make every request a miss as
 // soon as one user too many takes turns.
 ClientPool::Entry* ClientPool::FindOrAdd(const SignIn& credentials) {
-  Key key = KeyOf(credentials);
+  Key key = Logins::KeyOf(credentials);
   if (const auto found = by_user_.find(key); found != by_user_.end()) {
     found->second.used = true;
     return &found->second;
   }
-  if (by_user_.size() >= load_.max_clients || !memory_.HasRoom()) return nullptr;
+  if (totals_->entries >= load_.max_clients || !memory_.HasRoom()) return nullptr;
   ScheduleSweep();
   Entry& entry = by_user_[std::move(key)];
+  ++totals_->entries;
   // Nodes count failed passwords by client name. With a unique name, a client whose password has
   // been changed cannot lock out its successor.
-  const std::string serial = credentials.secret.empty() ? "" : " #" + std::to_string(++added_);
+  const std::string serial =
+      credentials.secret.empty() ? "" : " #" + std::to_string(++totals_->serial);
   entry.user_client =
       MakeClient(credentials, credentials.user + serial, UserClient::Lifetime::kPooled);
   entry.user_client->on_denied = [weak = weak_from_this(), credentials] {
@@ -106,23 +102,17 @@ ClientPool::Entry* ClientPool::FindOrAdd(const SignIn& credentials) {
   return &entry;
 }
 
-// Decides whether `from` may use a verified password without the nodes' check.
-bool ClientPool::Admit(Entry& entry, const std::string& user, const Address& from) {
-  if (entry.addresses.contains(from)) return true;
-  const auto guesses = guesses_.find({user, from});
-  if (guesses != guesses_.end() && Clock::now() - guesses->second.last < kGuessMemory) return false;
-  if (entry.addresses.size() < kMaxAddressesPerUser) entry.addresses.insert(from);
-  return true;
+void ClientPool::Remove(const Key& key) {
+  logins_->Forget(key);
+  --totals_->entries;
+  by_user_.erase(by_user_.find(key));
 }
 
-// The password counts as a guess from the start, so that concurrent guesses gain nothing. Every
-// authenticated client may read its own permissions, so that call verifies the password.
+// Every authenticated client may read its own permissions, so that call verifies the password.
 std::shared_ptr<UserClient> ClientPool::Verify(const SignIn& credentials, const Address& from) {
-  const auto [attempt, is_new] = verifying_.try_emplace({KeyOf(credentials), from});
+  const auto [attempt, is_new] = verifying_.try_emplace({Logins::KeyOf(credentials), from});
   if (!is_new) return attempt->second;
-  if (guesses_.size() >= kMaxGuessRecords) guesses_.clear();
-  Guesses& guesses = guesses_[{credentials.user, from}];
-  guesses = {.count = guesses.count + 1, .last = Clock::now()};
+  logins_->BeginCheck(attempt->first.first, from, Logins::Clock::now());
   ScheduleSweep();
   attempt->second = MakeClient(credentials, from.to_string(), UserClient::Lifetime::kTemporary);
   attempt->second->client.AsyncReadAccess(
@@ -130,22 +120,21 @@ std::shared_ptr<UserClient> ClientPool::Verify(const SignIn& credentials, const 
         const auto self = weak.lock();
         if (self == nullptr) return;
         if (access) self->OnVerified(credentials, from, *entry->second);
+        self->logins_->EndCheck(entry->first.first, from, access.has_value());
         self->verifying_.erase(entry);
       });
   return attempt->second;
 }
 
 void ClientPool::OnVerified(const SignIn& credentials, const Address& from, UserClient& temporary) {
-  const auto guesses = guesses_.find({credentials.user, from});
-  if (guesses != guesses_.end() && --guesses->second.count == 0) guesses_.erase(guesses);
   Entry* entry = FindOrAdd(credentials);
   if (entry == nullptr) return;
-  if (entry->addresses.size() < kMaxAddressesPerUser) entry->addresses.insert(from);
+  logins_->Remember(Logins::KeyOf(credentials), from);
   temporary.HandOverTo(entry->user_client);
 }
 
 void ClientPool::EvictUnlessAuthenticated(const SignIn& credentials) {
-  const auto found = by_user_.find(KeyOf(credentials));
+  const auto found = by_user_.find(Logins::KeyOf(credentials));
   if (found == by_user_.end() || credentials.secret.empty()) return;
   const std::shared_ptr<UserClient> user_client = found->second.user_client;
   user_client->client.AsyncReadAccess(
@@ -158,8 +147,8 @@ void ClientPool::EvictUnlessAuthenticated(const SignIn& credentials) {
 }
 
 void ClientPool::Evict(const SignIn& credentials, const UserClient* client) {
-  const auto entry = by_user_.find(KeyOf(credentials));
-  if (entry != by_user_.end() && entry->second.user_client.get() == client) by_user_.erase(entry);
+  const auto entry = by_user_.find(Logins::KeyOf(credentials));
+  if (entry != by_user_.end() && entry->second.user_client.get() == client) Remove(entry->first);
 }
 
 // Requests in progress keep an evicted client alive until they finish.
@@ -169,14 +158,18 @@ void ClientPool::ScheduleSweep() {
   sweep_timer_.async_wait([weak = weak_from_this()](const boost::system::error_code& error) {
     const auto self = weak.lock();
     if (error || self == nullptr) return;
-    std::erase_if(self->by_user_, [](const auto& entry) { return !entry.second.used; });
-    for (auto& [key, entry] : self->by_user_) entry.used = false;
-    std::erase_if(self->guesses_, [now = Clock::now()](const auto& guesses) {
-      return now - guesses.second.last >= kGuessMemory;
-    });
+    self->Sweep();
     self->sweep_scheduled_ = false;
     self->ScheduleSweep();
   });
+}
+
+void ClientPool::Sweep() {
+  for (auto next = by_user_.begin(); next != by_user_.end();) {
+    auto& [key, entry] = *next++;
+    if (!std::exchange(entry.used, false)) Remove(key);
+  }
+  logins_->ForgetOldGuesses(Logins::Clock::now());
 }
 
 std::shared_ptr<ReadConfirmer> ClientPool::NewReadConfirmer() {

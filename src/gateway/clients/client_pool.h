@@ -1,20 +1,20 @@
 // Finds the UserClient for a request's credentials.
 #pragma once
 
+#include <atomic>
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/address.hpp>
 #include <boost/asio/steady_timer.hpp>
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <set>
 #include <string>
-#include <tuple>
 #include <utility>
 
 #include "quorate/client.h"
+#include "src/gateway/clients/logins.h"
 #include "src/gateway/clients/user_client.h"
 #include "src/gateway/message/load.h"
 #include "src/gateway/sharing/client_memory.h"
@@ -26,8 +26,9 @@ namespace quorate::gateway {
 //
 // An unverified password gets a temporary client that is named after the caller's address, so the
 // nodes count a wrong guess against that address. Once verified, the password gets one client for
-// all addresses. An address with a recent wrong guess still has to pass the nodes' check, because
-// it could otherwise keep guessing during its lockout.
+// all addresses.
+//
+// Each thread of a port has its own pool. They share their limits, and what they know of passwords.
 class ClientPool : public std::enable_shared_from_this<ClientPool> {
  public:
   ClientPool(boost::asio::io_context& loop, Options options, HttpLoad& load);
@@ -46,34 +47,35 @@ class ClientPool : public std::enable_shared_from_this<ClientPool> {
   void Evict(const SignIn& credentials, const UserClient* client);
 
  private:
-  using Address = boost::asio::ip::address;
-  using Clock = std::chrono::steady_clock;
-  using Key = std::tuple<std::string, std::string, std::string>;  // the fields of SignIn
+  using Address = Logins::Address;
+  using Key = Logins::Key;
 
   struct Entry {
     std::shared_ptr<UserClient> user_client;
-    std::set<Address> addresses{};  // that have presented the password
+    std::set<Address> addresses{};  // that Logins has admitted, so that a request needs no lock
     bool used = true;               // since the last sweep
   };
-  // The passwords from one address for one user that were wrong, or are still being verified.
-  struct Guesses {
-    std::size_t count = 0;
-    Clock::time_point last;
+  // Of all pools of the port.
+  struct Totals {
+    std::atomic<std::size_t> entries = 0;
+    std::atomic<std::uint64_t> serial = 0;
   };
 
-  static Key KeyOf(const SignIn& credentials);
-  bool HasRoomFor(const SignIn& credentials, const Address& from) const;
   std::shared_ptr<UserClient> MakeClient(const SignIn& credentials, const std::string& label,
                                          UserClient::Lifetime lifetime);
   Entry* FindOrAdd(const SignIn& credentials);
-  bool Admit(Entry& entry, const std::string& user, const Address& from);
+  void Remove(const Key& key);
+  std::shared_ptr<UserClient> GetWithPassword(const SignIn& credentials, const Address& from);
   std::shared_ptr<UserClient> Verify(const SignIn& credentials, const Address& from);
   void OnVerified(const SignIn& credentials, const Address& from, UserClient& temporary);
   void ScheduleSweep();
+  void Sweep();
 
   boost::asio::io_context& loop_;
   const Options options_;
   HttpLoad& load_;
+  const std::shared_ptr<Logins> logins_;
+  const std::shared_ptr<Totals> totals_;
   const ClientMemory memory_;
   const ClientMemory temporary_memory_;  // apart, so that wrong passwords do not fill the pool
   // The node's own client is never evicted. It holds certificates that may no longer be in the
@@ -81,8 +83,6 @@ class ClientPool : public std::enable_shared_from_this<ClientPool> {
   const std::shared_ptr<UserClient> own_;
   std::map<Key, Entry> by_user_;
   std::map<std::pair<Key, Address>, std::shared_ptr<UserClient>> verifying_;
-  std::map<std::pair<std::string, Address>, Guesses> guesses_;
-  std::uint64_t added_ = 0;
   boost::asio::steady_timer sweep_timer_;
   bool sweep_scheduled_ = false;
 };

@@ -28,6 +28,7 @@ bool ScannerPool::AdmitLongScan(Scanner& scanner) {
   if (HasAdmitted(scanner)) return true;
   if (!waiting_.empty() || (!HasPlace() && !EvictStalled())) return false;
   long_scans_.insert(&scanner);
+  ++usage_->long_scans;
   return true;
 }
 
@@ -58,12 +59,15 @@ void ScannerPool::ServeWaiting() {
     }
     waiter->scanner = Acquire();
     long_scans_.insert(waiter->scanner.get());
+    ++usage_->long_scans;
     waiter->deadline.cancel();
   }
 }
 
+// A thread can evict only its own scans, so those of the others must not take its last place.
 bool ScannerPool::HasPlace() const {
-  return long_scans_.size() < (memory_.HasRoomForScans() ? kMaxLongScans : kFewLongScans);
+  return long_scans_.empty() ||
+         usage_->long_scans < (memory_.HasRoomForScans() ? kMaxLongScans : kFewLongScans);
 }
 
 Scanner* ScannerPool::Slowest() const {
@@ -85,7 +89,7 @@ bool ScannerPool::EvictStalled() {
 }
 
 void ScannerPool::Release(std::unique_ptr<Scanner> scanner) {
-  long_scans_.erase(scanner.get());
+  usage_->long_scans -= long_scans_.erase(scanner.get());
   scanner->evict = nullptr;
   if (!waiting_.empty()) ServeAt({});
   // An idle scanner saves the next scan a handshake, but keeps a connection and its memory.

@@ -14,6 +14,7 @@
 #include <vector>
 
 #include "quorate/client.h"
+#include "src/gateway/clients/user_usage.h"
 #include "src/gateway/message/connection_usage.h"
 #include "src/gateway/sharing/client_memory.h"
 
@@ -39,8 +40,15 @@ struct Scanner {
 // Used only on the thread that runs `loop`.
 class ScannerPool : public std::enable_shared_from_this<ScannerPool> {
  public:
-  ScannerPool(boost::asio::io_context& loop, Options options, ClientMemory memory)
-      : loop_(loop), options_(std::move(options)), memory_(std::move(memory)), timer_(loop) {}
+  ScannerPool(boost::asio::io_context& loop, Options options, ClientMemory memory,
+              std::shared_ptr<UserUsage> usage)
+      : loop_(loop),
+        options_(std::move(options)),
+        memory_(std::move(memory)),
+        usage_(std::move(usage)),
+        timer_(loop) {}
+  ScannerPool(ScannerPool&&) = delete;
+  ~ScannerPool() { usage_->long_scans -= long_scans_.size(); }
 
   // The scanner returns to the pool when its last reference is dropped. Reusing it saves ephemeral
   // ports.
@@ -76,6 +84,7 @@ class ScannerPool : public std::enable_shared_from_this<ScannerPool> {
   boost::asio::io_context& loop_;
   const Options options_;
   const ClientMemory memory_;
+  const std::shared_ptr<UserUsage> usage_;  // includes `long_scans_`
   std::vector<std::unique_ptr<Scanner>> idle_;
   std::set<Scanner*> long_scans_;
   std::list<std::weak_ptr<Waiter>> waiting_;

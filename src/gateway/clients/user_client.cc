@@ -23,7 +23,8 @@ std::optional<std::size_t> LaneClientIndex(Lane lane) {
 UserClient::UserClient(boost::asio::io_context& loop, const Options& options, HttpLoad& load,
                        const ClientMemory& memory, Lifetime lifetime)
     : client(loop, options),
-      scanners(std::make_shared<ScannerPool>(loop, options, memory)),
+      usage(load.shared->Get<UserUsage>(options.sign_in.user)),
+      scanners(std::make_shared<ScannerPool>(loop, options, memory, usage)),
       loop_(loop),
       options_(options),
       load_(load),

@@ -12,6 +12,7 @@
 
 #include "quorate/client.h"
 #include "src/gateway/clients/scanner_pool.h"
+#include "src/gateway/clients/user_usage.h"
 #include "src/gateway/message/load.h"
 #include "src/gateway/reads/node_reader.h"
 #include "src/gateway/sharing/client_memory.h"
@@ -60,11 +61,10 @@ class UserClient : public std::enable_shared_from_this<UserClient> {
   // Called when the cluster denies the user, for example after a password change.
   std::function<void()> on_denied;
   Client client;
+  const std::shared_ptr<UserUsage> usage;
   const std::shared_ptr<ScannerPool> scanners;
-  // For the HTTP port: the number of the user's event streams, and the hub that they share and own.
-  const std::shared_ptr<std::size_t> event_streams = std::make_shared<std::size_t>();
-  KnownIdentity identity;  // for LocalReads
-  std::weak_ptr<void> shared_watch_hub;
+  KnownIdentity identity;                // for LocalReads
+  std::weak_ptr<void> shared_watch_hub;  // of the user's event streams, which own it
 
  private:
   void OpenSession();

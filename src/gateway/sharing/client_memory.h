@@ -1,6 +1,7 @@
 // The memory of the clients through which a port reaches the cluster.
 #pragma once
 
+#include <algorithm>
 #include <cstddef>
 #include <memory>
 #include <utility>
@@ -9,7 +10,8 @@
 
 namespace quorate::gateway {
 
-// Copies share one account. Many callers use these clients, so it belongs to no connection.
+// Copies share one account. Many callers use these clients, so it belongs to no connection. The
+// budgets also cover the other accounts of its user, which are those of the port's other threads.
 class ClientMemory {
  public:
   // The state of a client, and the buffers of its usual connections.
@@ -27,7 +29,7 @@ class ClientMemory {
 
  private:
   bool IsWithin(memory::Budget budget) const {
-    return account_->held() < account_->BudgetFor(budget);
+    return std::max(account_->held(), account_->held_by_user()) < account_->BudgetFor(budget);
   }
 
   std::shared_ptr<memory::Account> account_;

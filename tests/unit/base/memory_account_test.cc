@@ -119,7 +119,7 @@ TEST_F(MemoryAccount, ACrowdOfReadersLeavesRoomForTheInputAndSmallerRepliesOfNew
     const std::vector<Charge> readers = ReserveForCrowd(reply, Port::kEtcd);
     EXPECT_LE(pool_->used(), 48 * kMebibyte);
     const Charge waiting(Open(), pool_->State(Port::kNative).Free(kLargeShare));
-    pool_->SetAwaited(Port::kEtcd, reply);
+    pool_->SetAwaited(this, reply);
     for (const Port port : {Port::kNative, Port::kHttp, Port::kEtcd}) {
       EXPECT_TRUE(Open("", port)->AskForBuffer(2 * kMebibyte));
       const std::vector<Charge> newcomers = ReserveForCrowd(300'000, port);
@@ -129,9 +129,23 @@ TEST_F(MemoryAccount, ACrowdOfReadersLeavesRoomForTheInputAndSmallerRepliesOfNew
   }
 }
 
+TEST_F(MemoryAccount, TheThreadsOfAPortDoNotOverwriteEachOthersPrecedence) {
+  const int one = 0;
+  const int other = 0;
+  pool_->SetAwaited(&one, 16 * kMebibyte);
+  bool woken = false;
+  pool_->WakeOnRelease(this, [&woken] { woken = true; });
+  pool_->SetAwaited(&other, kMebibyte);
+  EXPECT_EQ(pool_->awaited(), 16 * kMebibyte);
+  EXPECT_FALSE(woken);
+  pool_->SetAwaited(&one, 0);
+  EXPECT_EQ(pool_->awaited(), kMebibyte);
+  EXPECT_TRUE(woken);
+}
+
 TEST_F(MemoryAccount, NewcomersDoNotStarveAWaiterWithPrecedence) {
   Charge draining(Open(), 36 * kMebibyte);
-  pool_->SetAwaited(Port::kEtcd, 16 * kMebibyte);
+  pool_->SetAwaited(this, 16 * kMebibyte);
   const std::vector<Charge> newcomers = ReserveForCrowd(300'000, Port::kHttp);
   EXPECT_EQ(newcomers.size(), 28U) << "an eighth of the pool";
   draining.Resize(23 * kMebibyte);
