@@ -73,6 +73,7 @@ struct Metrics {
   // By consistency level: the ages stated in freshness certificates, and how reads were served.
   std::array<LatencyHistogram, kLevels> read_ages;
   std::array<std::array<std::uint64_t, kDecisions>, kLevels> reads{};
+  std::uint64_t direct_reads = 0;  // the part of reads that the gateways' threads have served
   LatencyHistogram log_sync;
   EntriesHistogram log_batch_entries;
   BytesHistogram log_batch_bytes;
