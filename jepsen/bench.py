@@ -2,7 +2,7 @@
 """Benchmark a temporary three-node cluster and print the results as one table.
 
 Load rows: puts, txn, incr, cas, strong, eventual, one, thousand, thousand-gets, puts64, one-get, ycsb-a, ycsb-b, ycsb-c,
-  ycsb-e, ycsb-f, large-puts (100 kB).
+  ycsb-e, ycsb-f, large-puts (100 kB), many-keys (puts over 5 M keys).
 Range rows, over --records: scan, scan-keys, count (the first call and a repeated one), http-range, import.
 Rows with millions of keys: big-scan (time, memory and concurrent gets at --records and ten times as many), cold (gets over
   --cold-keys after a restart).
@@ -19,7 +19,9 @@ Also on that API: etcd-resume (10,000 quiet watches resume after 100,000 other c
   etcd-lock (CPU of a contended lock, new and after 50,000 holders),
   distant (puts, locks and the row kubernetes with 2 and 65 ms between members).
 With TLS for clients and members: etcd-puts-tls, etcd-gets-tls, etcd-list-tls, etcd-cached-list-tls, kubernetes-tls.
-"published" selects the rows of the table in docs/reference/benchmarks.md, except for the large overwrites, which take long.
+Server CPU of each kind of call, which "calls" selects: calls-native, calls-http, calls-grpc, calls-json, calls-cli.
+The busiest thread of the etcd API's loads with --gateway-threads 4: ceilings.
+"published" selects the rows of the tables in docs/reference/benchmarks.md, except for the large overwrites, which take long.
 
 Clients and servers share the machine, so absolute figures vary. Load rows alternate between systems, and a ratio is
 the median of the per-run ratios. Server CPU is the total for all nodes. Failed requests never count as throughput.
@@ -36,6 +38,8 @@ from cluster import ROOT, ClusterError
 from etcd_client import GrpcError
 from perf import conditions, large_rows, load_rows, range_rows, report
 from perf.cached_list_row import CachedList
+from perf.calls.rows import CALL_ROWS
+from perf.ceilings_row import Ceilings
 from perf.count_row import EtcdCount
 from perf.distant_row import Distant
 from perf.etcd_rows import ETCD_ROWS
@@ -43,6 +47,7 @@ from perf.history_rows import HISTORY_ROWS
 from perf.http_row import Http
 from perf.kubernetes_row import Kubernetes
 from perf.lock_row import EtcdLock
+from perf.many_keys_row import ManyKeys
 from perf.overwrites_row import Overwrites, SmallOverwrites
 from perf.peers import PEERS, why_unavailable
 from perf.state_rows import STATE_ROWS, Row
@@ -54,16 +59,18 @@ from perf.watch_row import Watch
 from perf.witness import processor_time, stolen_percent
 
 OWN_ROWS = [*STATE_ROWS, Watch, Http, *HISTORY_ROWS, *ETCD_ROWS, EtcdCount, EtcdLock, CachedList, Kubernetes, *TLS_ROWS,
-            Distant, SmallOverwrites, Overwrites, Volume]  # each with a cluster of its own
+            Distant, *CALL_ROWS, Ceilings, ManyKeys, SmallOverwrites, Overwrites, Volume]  # each with a cluster of its own
 LOAD_NAMES = [row.name for row in load_rows.all_rows()]
 STATE_NAMES = [row.name for row in OWN_ROWS]
 ALL_NAMES = LOAD_NAMES + range_rows.NAMES + large_rows.NAMES + STATE_NAMES
 DEFAULT_ROWS = ["puts", "strong", "eventual", "one", "thousand", "idle"]
 ROW_SETS = {"all": ALL_NAMES,
             "etcd-api": [row.name for row in ETCD_ROWS if row.name != "etcd-resume"],
+            "calls": [row.name for row in CALL_ROWS],
             "published": ["puts", "txn", "strong", "one", "count", "history-puts", "etcd-puts", "etcd-gets", "etcd-list",
                           "etcd-watch", "etcd-count", "etcd-lock", "kubernetes", "thousand", "thousand-gets", "distant",
-                          "etcd-cached-list", *(row.name for row in TLS_ROWS), "overwrites-small"]}
+                          "etcd-cached-list", *(row.name for row in TLS_ROWS), "overwrites-small", "many-keys", "ceilings",
+                          *(row.name for row in CALL_ROWS)]}
 QUICK = {"runs": 1, "seconds": 2, "keys": 10_000, "records": 10_000, "cold_keys": 100_000, "minutes": 0.5,
          "history_rate": 1000, "history_retention": 2, "gigabytes": 0.1}
 
@@ -87,7 +94,7 @@ def parse_arguments(arguments):
     parser = argparse.ArgumentParser(prog="./run bench", description=__doc__,
                                      formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("--rows", type=row_names, default=DEFAULT_ROWS, metavar="NAME,...",
-                        help=f"run these rows, 'published', 'etcd-api' or 'all' (default: {','.join(DEFAULT_ROWS)})")
+                        help=f"run these rows, 'published', 'calls', 'etcd-api' or 'all' (default: {','.join(DEFAULT_ROWS)})")
     parser.add_argument("--runs", type=int, default=3, help="repeat each row this many times, interleaved (default: %(default)s)")
     parser.add_argument("--seconds", type=float, default=8, help="measure each load for this long, after a 20%% warm-up (default: %(default)s)")
     parser.add_argument("--quick", action="store_true", help="make all rows small: by default one run, loads of 2 s and 10,000 keys")
@@ -116,8 +123,8 @@ def parse_arguments(arguments):
                         help="also measure these systems, alternating with Quorate. They come from the PATH, and ./run "
                              "installs missing ones if it can")
     parser.add_argument("--baseline", type=pathlib.Path, metavar="BIN_DIRECTORY",
-                        help="also measure the quorated and quorate of another build in the range rows, large-puts, cold, history-puts, "
-                             "and kubernetes and etcd-cached-list with or without TLS. For cold, it must be able to open this build's data")
+                        help="also measure the quorated and quorate of another build in the load rows, the range rows, "
+                             "cold and all published rows. For cold, it must be able to open this build's data")
     parser.add_argument("--baseline-label", metavar="TEXT", help="name that build in the JSON output, for example by its commit")
     parser.add_argument("--etcd-load", type=pathlib.Path, metavar="PROGRAM",
                         help="use another load generator for etcd's puts and gets, called as PROGRAM ENDPOINTS put|get|sget CLIENTS SECONDS VALUE_BYTES "
@@ -126,6 +133,8 @@ def parse_arguments(arguments):
     parser.add_argument("--replicate-limit", type=pathlib.Path, metavar="PROGRAM",
                         help="compare with this baseline of durable writes to two of three processes without consensus, called "
                              "as PROGRAM DIR CONNECTIONS IN_FLIGHT SECONDS REQUEST_BYTES REPLY_BYTES, prints ops/s= p50us= p99us=")
+    parser.add_argument("--only-losses", action="store_true",
+                        help="limit the table to the figures in which etcd is better, worst first (needs --peers etcd)")
     parser.add_argument("--json", action="store_true", help="print one JSON object with all figures and targets instead of the table")
     parser.add_argument("--save", type=pathlib.Path, metavar="FILE", help="also write that JSON object to this file")
     if parser.parse_args(arguments).quick:
@@ -136,6 +145,8 @@ def parse_arguments(arguments):
             parser.error(f"--{name.replace('_', '-')} must be positive")
     if not options.gigabytes >= MIN_GIGABYTES:
         parser.error(f"--gigabytes must be at least {MIN_GIGABYTES}")
+    if options.only_losses and "etcd" not in options.peers:
+        parser.error("--only-losses needs --peers etcd")
     if options.history_retention < 1:
         parser.error("--history-retention must be at least 1")
     if options.save and not options.save.parent.is_dir():
@@ -157,7 +168,7 @@ def scenario_verdicts(verdicts):
     return [one for one in verdicts if one.row not in report.ROWS]
 
 
-def print_report(result, states, verdicts, skipped, notices):
+def print_report(result, states, verdicts, skipped, notices, only_losses):
     print()
     for state in states:
         for line in state.report:
@@ -168,7 +179,7 @@ def print_report(result, states, verdicts, skipped, notices):
     for line in (*notices, *(f"SKIPPED {peer}: {reason}" for peer, reason in skipped.items()),
                  *(f"FAILED {name}: {error}" for name, error in result["failed"].items())):
         print(line)
-    print(report.text(result))
+    print(report.text(result, only_losses))
 
 
 def measure_states(states: list[Row], with_etcd: bool) -> dict[str, str]:
@@ -216,7 +227,7 @@ def main(arguments):
     else:
         if any(one.missed for one in verdicts):
             progress("The exit code will be 1, because a target of the project was not reached. --json lists the targets.")
-        print_report(result, states, scenario_verdicts(verdicts), skipped, notices)
+        print_report(result, states, scenario_verdicts(verdicts), skipped, notices, options.only_losses)
     if options.save:
         options.save.write_text(json.dumps(result, indent=1) + "\n", encoding="utf-8")
     return 1 if failed or any(one.missed for one in verdicts) else 0

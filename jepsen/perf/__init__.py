@@ -14,6 +14,9 @@
     distant_row.py  puts, locks and that load with a delay between the members
     overwrites_row.py  bytes written and disk use under sustained overwrites
     volume_row.py  time per byte and memory at two data sizes, with the steps of volume_steps.py
+    many_keys_row.py  puts over five million keys
+    ceilings_row.py  the busiest thread with several gateway threads
+    calls/         the CPU of each kind of call, on every interface
     http_row.py    the HTTP API
     watch_row.py   watches
     systems.py     Quorate, and this machine

@@ -22,7 +22,6 @@ class CachedList(EtcdRow):
 
     name = "etcd-cached-list"
     targets = (("server CPU", "server_cpu_us", 1.0, True),)
-    compares_builds = True
 
     def new_quorate(self, build: str) -> EtcdPort:
         return EtcdPort(self.options, ("--memory", f"{BUDGET_MIB}MiB"), size=1, name=build, tls=self.tls)

@@ -73,7 +73,6 @@ class EtcdRow(Row):
     # The name, the figure, the bound on its ratio to etcd's, and whether that is an upper bound.
     targets: tuple[tuple[str, str, float, bool], ...] = ()
     tls = False
-    compares_builds = False  # The row also measures --baseline.
 
     def cases(self) -> dict[str, Load]:
         raise NotImplementedError
@@ -88,7 +87,7 @@ class EtcdRow(Row):
         return Etcd(self.options, self.tls)
 
     def start_systems(self, stack: contextlib.ExitStack, with_etcd: bool) -> Iterator[Any]:
-        for build in builds(self.options) if self.compares_builds else ["quorate"]:
+        for build in builds(self.options):
             quorate = stack.enter_context(self.new_quorate(build))
             quorate.cluster.enable_history("")
             yield quorate
@@ -109,12 +108,6 @@ class EtcdRow(Row):
         for case, load in self.cases().items():
             for system in self.turns(systems):
                 self.note(case, system, run_load(system, load.command(system, self.options.seconds), parse_round))
-
-    def turns(self, systems: list[Any]) -> Iterator[Any]:
-        """Yields each system once per round, in alternating order."""
-        for done in range(self.options.runs):
-            self.progress(f"run {done + 1} of {self.options.runs}: {self.name}")
-            yield from systems[::-1] if done % 2 else systems
 
     def note(self, case: str, system: Any, measured: Figures) -> None:
         self.figures.setdefault(case, {}).setdefault(system.name, []).append(measured)

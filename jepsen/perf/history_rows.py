@@ -69,6 +69,8 @@ class HistoryPuts(RoundsRow):
             systems: dict[str, Any] = {
                 case: stack.enter_context(Quorate(self.options)) for case in ("outside", "inside")
             }
+            if self.options.baseline:
+                systems["baseline inside"] = stack.enter_context(Quorate(self.options, name="baseline"))
             for system in systems.values():
                 system.cluster.enable_history(PREFIX, "1s")  # so that removal competes with the load
             if self.options.baseline:
@@ -85,7 +87,7 @@ class HistoryPuts(RoundsRow):
                 cases.reverse()
 
     def preload(self, case: str, system: Any) -> None:
-        if case == "inside":
+        if case.endswith("inside"):
             run(system.command("get", 1, 1, 0.1, flags=["--preload", "--prefix", PREFIX]))
             self.remove_history(system)
         else:
@@ -99,8 +101,8 @@ class HistoryPuts(RoundsRow):
             system.usage.pause()
             return figures
         before = system.usage.cpu()
-        figures = bench(system, PUT_LOAD, ["--prefix", PREFIX] if case == "inside" else [])
-        if case == "inside":
+        figures = bench(system, PUT_LOAD, ["--prefix", PREFIX] if case.endswith("inside") else [])
+        if case.endswith("inside"):
             self.remove_history(system)
         system.usage.settle(step=0.15)
         return figures | {"server_cpu_us": 1e6 * (system.usage.cpu() - before) / figures["ops"]}

@@ -24,9 +24,11 @@ class Updates:
 
     rate: int = 0
     clients: int = CLIENTS
+    objects: int = OBJECTS
+    connections: int = CONNECTIONS
 
     def command(self, system: Any, seconds: float) -> list[object]:
-        return [*generator(system), "kubernetes", self.clients, seconds, self.rate, OBJECTS, CONNECTIONS]
+        return [*generator(system), "kubernetes", self.clients, seconds, self.rate, self.objects, self.connections]
 
 
 def parse_updates(output: str, server_cpu: float, client_cpu: float) -> Figures:
@@ -45,8 +47,6 @@ def equal_rate(saturated: Results) -> int:
 
 
 class SaturatedKubernetes(EtcdRow):
-    compares_builds = True
-
     def measure_on(self, systems: list[Any]) -> None:
         for system in systems:
             run(Updates(clients=4).command(system, 0))

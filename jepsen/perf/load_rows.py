@@ -5,7 +5,7 @@ from dataclasses import dataclass, field
 
 from perf import rounds
 from perf.peers import PEERS, Etcd
-from perf.systems import Machine, Quorate
+from perf.systems import Machine, Quorate, builds
 from perf.verdict import Verdict, target
 
 RATIO = "x"
@@ -18,7 +18,7 @@ class LoadRow:
     kind: str
     clients: int
     connections: int
-    others: tuple = BOTH  # the peers that have the operation, and "baseline" if the target refers to it
+    others: tuple = BOTH  # the peers that have the operation
     data: tuple = (None, None)  # (keys, value size), if they are not those of the options
     redis_rate: float | None = None  # the target, as a share of Redis's throughput
     # How many times etcd's (must, aim): operations a second; etcd's p99, p50 and CPU per operation over Quorate's.
@@ -50,7 +50,7 @@ def all_rows():
         LoadRow("ycsb-c", "ycsb-c", 64, 8),
         LoadRow("ycsb-e", "ycsb-e", 64, 16, others=("etcd",)),  # a connection is limited to 8 concurrent scans
         LoadRow("ycsb-f", "ycsb-f", 64, 8),
-        LoadRow("large-puts", "put", 16, 8, others=("etcd", "baseline"), data=(1000, 100_000)),
+        LoadRow("large-puts", "put", 16, 8, others=("etcd",), data=(1000, 100_000)),
     ]
 
 
@@ -60,9 +60,7 @@ def measure(rows, options, peers, progress):
         group = [row for row in rows if row.data == data]
         others = {name for row in group for name in row.others}
         with contextlib.ExitStack() as stack:
-            systems = [stack.enter_context(Quorate(options))]
-            if options.baseline and "baseline" in others:
-                systems.append(stack.enter_context(Quorate(options, name="baseline")))
+            systems = [stack.enter_context(Quorate(options, name=build)) for build in builds(options)]
             systems += [stack.enter_context(PEERS[name](options)) for name in peers if name in others]
             if data == LoadRow.data:
                 for system in systems:
@@ -71,11 +69,11 @@ def measure(rows, options, peers, progress):
             for run in range(options.runs):
                 for row in group:
                     progress(f"run {run + 1} of {options.runs}: {row.name}")
-                    measure_once(row, systems, options)
+                    measure_once(row, systems[::-1] if run % 2 else systems, options)
 
 
 def takes_part(system, row):
-    return system.name in ("quorate", *row.others) and system.supports(row.kind)
+    return system.name in ("quorate", "baseline", *row.others) and system.supports(row.kind)
 
 
 def preload(system, rows, options):

@@ -11,9 +11,10 @@ import sys
 from typing import Any
 
 from perf import chart, tables
+from perf.ceilings_row import GATEWAY_THREADS
 from perf.kubernetes_row import EQUAL_RATE
 from perf.overwrites_row import SHARES, SmallOverwrites
-from perf.published import LATER_LIST_CPU, RATE, measured
+from perf.published import CALLS, LATER_LIST_CPU, RATE, measured
 from perf.rounds import median
 from perf.tables import SYSTEMS, USEFUL_ETCD_CORES, cell, rounded
 from perf.volume_row import GB
@@ -21,6 +22,7 @@ from perf.volume_row import GB
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 RESULT, VOLUME_RESULT = "docs/reference/benchmarks.json", "docs/reference/benchmarks-volume.json"
 OVERWRITES_RESULT = "docs/reference/benchmarks-overwrites.json"
+LATER_RESULT = "docs/reference/benchmarks-later.json"  # Optional. Its rows replace those of RESULT.
 PAGE, CHART, README = "docs/reference/benchmarks.md", "docs/images/benchmarks.svg", "README.md"
 GENERATED = re.compile(r"(?s)(<!-- Generated[^\n]*-->\n).*(<!-- End of the generated part. -->)")
 
@@ -51,6 +53,11 @@ def conditions(setup: Any) -> str:
 
 def notes(saved: Any) -> str:
     lines = [tables.failures(measured(saved), SYSTEMS)]
+    if later := saved.get("later"):
+        lines.append(
+            f"The rows {', '.join(f'`{row}`' for row in later['rows'])} are from a later run with "
+            f"{programs(later['setup'])}, on {later['setup']['processor']}."
+        )
     if overwrites := saved["state"].get("overwrites"):
         small, large = (rounded(median(overwrites[case], "quorate", "bytes") / GB) for case in SHARES)
         separate = "The large ones" if SmallOverwrites.name in saved["state"] else "They"
@@ -71,14 +78,24 @@ def notes(saved: Any) -> str:
 
 def ceilings(saved: Any) -> list[str]:
     fewest, most = USEFUL_ETCD_CORES
-    table = tables.ceilings(saved)
+    lines = tables.ceiling_lines(saved)
     text = (
         "**The ceilings are estimates for eight cores per node, and may be wrong by a factor of two.** "
-        "Quorate's is the rate that saturates its busiest thread (`main` is the event loop, and `etcd` the port). "
+        "Quorate's is the rate that saturates its busiest thread (`main` is the event loop). "
         f"etcd's spreads its busiest node's CPU time over {fewest} to {most} cores. Disks may limit both earlier. "
-        "Except for lists, both have 1,000 requests in flight, because a thread that often sleeps pays more for each."
+        "Except for lists, both have 1,000 requests in flight, because a thread that often sleeps pays more for each. "
+        f"The etcd port ran with `--gateway-threads {GATEWAY_THREADS}`, and two cores hide contention between threads."
     )
-    return ["### More cores", text, table] if table else []
+    return ["### More cores", text, tables.table(tables.CEILING_LABELS, tables.CEILING_COLUMNS, lines)] if lines else []
+
+
+def lost_calls(saved: Any) -> list[str]:
+    calls = measured(saved, CALLS)
+    text = (
+        f"Of {len(calls)} [kinds of call](#measuring-single-calls), these {len(tables.losses(calls))} "
+        "cost more server CPU than in etcd."
+    )
+    return ["### Calls that etcd wins", text, tables.lost_calls(calls)] if calls else []
 
 
 def volume(saved: Any) -> list[str]:
@@ -110,9 +127,20 @@ def read_result(path: pathlib.Path) -> Any:
     return json.loads(path.read_text("utf-8"))
 
 
+def with_later_rows(saved: Any, later: Any) -> Any:
+    sections = {name: saved[name] | later[name] for name in ("load", "data", "state")}
+    return (
+        saved
+        | sections
+        | {"later": {"setup": later["setup"], "rows": [row for name in sections for row in later[name]]}}
+    )
+
+
 def read_comparison(root: pathlib.Path) -> Any:
     """The small overwrites of the main result take precedence over those of the separate one."""
     saved, separate = read_result(root / RESULT), read_result(root / OVERWRITES_RESULT)
+    if (root / LATER_RESULT).is_file():
+        saved = with_later_rows(saved, read_result(root / LATER_RESULT))
     saved["state"]["overwrites"] = separate["state"]["overwrites"] | saved["state"].get(SmallOverwrites.name, {})
     return saved | {"overwrites_setup": separate["setup"]}
 
@@ -125,6 +153,7 @@ def generate(root: pathlib.Path) -> dict[str, str]:
         conditions(saved["setup"]),
         tables.comparison(saved),
         notes(saved),
+        *lost_calls(saved),
         *ceilings(saved),
         *volume(saved_volume),
     ]

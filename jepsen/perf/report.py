@@ -4,7 +4,7 @@ from typing import Any
 
 from perf import load_rows, tables
 from perf.overwrites_row import SmallOverwrites
-from perf.published import CPU, NATIVE, P50, P99, RATE, TIME, WORKLOADS, Metric, Workload, measured
+from perf.published import CALLS, CEILINGS, CPU, NATIVE, P50, P99, RATE, TIME, WORKLOADS, Metric, Workload, measured
 
 SYSTEMS = tables.SYSTEMS | {"baseline": "Baseline", "limit": "Replication limit"}
 COLUMNS = (
@@ -36,6 +36,8 @@ ALL_WORKLOADS = [
     Workload(NATIVE, "Gets during a scan", ("data", "big-scan"), (P99, P50), system="reads-with-scan"),
     Workload(NATIVE, "Gets after a restart", ("data", "cold"), (RATE, P99, CPU)),
     Workload("", "Idle", ("state", "idle"), IDLE),
+    *(workload for workload in CEILINGS if workload not in WORKLOADS),
+    *CALLS,
 ]
 ROWS = {SmallOverwrites.name, *(workload.path[1] for workload in ALL_WORKLOADS)}  # The others are scenarios.
 
@@ -72,13 +74,20 @@ def aligned(head: list[str], lines: list[list[str]], labels: int) -> str:
     return "\n".join("| " + " | ".join(line) + " |" for line in zip(*columns))
 
 
-def text(result: Any) -> str:
+def text(result: Any, only_losses: bool = False) -> str:
     workloads = measured(normalized(result), sorted(ALL_WORKLOADS, key=lambda workload: workload.api != NATIVE))
     if not workloads:
         return steal_time(result["stolen_percent"])
     notes = [conditions(result["setup"]), steal_time(result["stolen_percent"]), tables.failures(workloads, SYSTEMS)]
     if any({"etcd", "baseline"} & results.keys() for _, results in workloads):
         notes.append("An advantage is the factor by which Quorate is better than the system to its left.")
+    if only_losses:
+        workloads = tables.losses(workloads)
+        if not workloads:
+            return "\n".join([*notes, "etcd won no measurement."])
+    elif "ceilings" in result["state"]:
+        head = [*tables.CEILING_LABELS, *tables.CEILING_COLUMNS]
+        notes += ["", aligned(head, tables.ceiling_lines(result), len(tables.CEILING_LABELS))]
     head = [*tables.COMPARISON_LABELS, *(column.title for column in COLUMNS)]
     table = aligned(head, tables.comparison_lines(workloads, COLUMNS), len(tables.COMPARISON_LABELS))
     return "\n".join([*notes, "", table])

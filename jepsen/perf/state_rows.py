@@ -32,6 +32,12 @@ class Row:
         """A number of keys or watchers, which --quick reduces."""
         return full // 100 if self.options.quick else full
 
+    def turns(self, systems, case=""):
+        """Yields each system once per round, in alternating order."""
+        for done in range(self.options.runs):
+            self.progress(f"run {done + 1} of {self.options.runs}: {self.name}{case and ': '}{case}")
+            yield from systems[::-1] if done % 2 else systems
+
     def say(self, text):
         self.report.append(text)
         self.progress(f"{self.name}: {text}")

@@ -1,16 +1,17 @@
 """Formats saved benchmark results as Markdown tables."""
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any
 
-from perf.published import CPU, RATE, Measured, Metric, measured
+from perf.published import CEILINGS, CPU, RATE, Measured, Metric, measured
 from perf.rounds import Figures, Results, median, usual_name
 from perf.volume_row import GB, SIZES, Sizes, growth, seconds_per_gb
 from perf.volume_steps import STEPS
 
 SYSTEMS = {"quorate": "Quorate", "etcd": "etcd", "redis": "Redis"}
 USEFUL_ETCD_CORES = (4, 8)  # An assumption for a member with eight cores.
+THREAD_SHARE = Metric("Share of its node (%)", "busiest_thread_share", 100)
 
 
 def rounded(value: float) -> str:
@@ -114,30 +115,61 @@ def estimate(cores: int, microseconds: float) -> str:
 
 
 def ceiling_cells(results: Results) -> list[str]:
-    thread, node = median(results, "quorate", "busiest_thread_us"), median(results, "etcd", "busiest_node_us")
-    return [
+    """The cells of etcd are empty if it was not measured."""
+    thread = median(results, "quorate", "busiest_thread_us")
+    cells = [
         f"`{usual_name(results, 'quorate', 'busiest_thread')}`",
         rounded(thread),
+        cell(results, "quorate", THREAD_SHARE),
+        cell(results, "quorate", CPU),
         estimate(1, thread),
-        rounded(node),
-        "–".join(estimate(cores, node) for cores in USEFUL_ETCD_CORES),
     ]
+    if "etcd" not in results:
+        return [*cells, "", "", ""]
+    node = median(results, "etcd", "busiest_node_us")
+    ceiling = "–".join(estimate(cores, node) for cores in USEFUL_ETCD_CORES)
+    return [*cells, rounded(node), cell(results, "etcd", CPU), ceiling]
 
 
-def ceilings(saved: Any) -> str:
-    """Returns an empty string if the result has no figures of threads."""
-    lines = [
+CEILING_LABELS = ["API", "Workload", "Busiest thread"]
+CEILING_COLUMNS = [
+    "Its CPU (µs/op)",
+    THREAD_SHARE.title,
+    "All nodes (µs/op)",
+    "Estimated ceiling (ops/s)",
+    "etcd's busiest node (µs/op)",
+    "All etcd nodes (µs/op)",
+    "etcd's estimated ceiling (ops/s)",
+]
+
+
+def ceiling_lines(saved: Any) -> list[list[str]]:
+    """Omits the workloads without figures of threads."""
+    return [
         [workload.api, workload.title, *ceiling_cells(results)]
-        for workload, results in measured(saved)
-        if workload.ceiling and "busiest_node_us" in results.get("etcd", [{}])[0]
+        for workload, results in measured(saved, CEILINGS)
+        if "busiest_thread_us" in results["quorate"][0]
     ]
-    columns = [
-        "Its CPU (µs/op)",
-        "Estimated ceiling (ops/s)",
-        "etcd's busiest node (µs/op)",
-        "etcd's estimated ceiling (ops/s)",
+
+
+def losses(workloads: Measured) -> Measured:
+    """Each metric in which etcd is better, as a workload of its own. The worst comes first."""
+    lost = [
+        (advantage, replace(workload, metrics=(metric,)), results)
+        for workload, results in workloads
+        for metric in workload.metrics
+        if (advantage := metric.advantage(results, "etcd")) is not None and advantage < 1
     ]
-    return table(["API", "Workload", "Quorate's busiest thread"], columns, lines) if lines else ""
+    return [(workload, results) for _, workload, results in sorted(lost, key=lambda loss: loss[0])]
+
+
+def lost_calls(calls: Measured) -> str:
+    columns = COMPARISON[:3]
+    lines = [
+        [workload.api, workload.title, *(column.cell(results, CPU, spread=True) for column in columns)]
+        for workload, results in losses(calls)
+    ]
+    return table(["Interface", "Call"], ["Quorate (µs/op)", "etcd (µs/op)", "Advantage"], lines)
 
 
 def step_cells(step: Figures | None) -> list[str]:

@@ -30,10 +30,11 @@ class ThreadTimes:
         used = thread_nanoseconds(self.pids) - self.before
         if not used:
             return {}
-        (_, _, name), nanoseconds = used.most_common(1)[0]
-        node = max(sum(time for thread, time in used.items() if thread[0] == pid) for pid in self.pids)
+        (its_pid, _, name), nanoseconds = used.most_common(1)[0]
+        nodes = {pid: sum(time for thread, time in used.items() if thread[0] == pid) for pid in self.pids}
         return {
             "busiest_thread": name,
             "busiest_thread_us": nanoseconds / 1e3 / operations,
-            "busiest_node_us": node / 1e3 / operations,
+            "busiest_thread_share": nanoseconds / nodes[its_pid],
+            "busiest_node_us": max(nodes.values()) / 1e3 / operations,
         }

@@ -10,6 +10,8 @@ from xml.etree import ElementTree
 import bench
 from perf import conditions, page, published, rounds, tables
 
+PUBLISHED = [*published.WORKLOADS, *published.CEILINGS, *published.CALLS]
+
 
 def saved(path):
     return json.loads((page.ROOT / path).read_text("utf-8"))
@@ -28,18 +30,20 @@ class BenchmarkPage(unittest.TestCase):
 
     def test_the_page_shows_every_published_row(self):
         self.assertEqual(
-            {workload.path[1] for workload in published.WORKLOADS} | {"overwrites-small"},
+            {workload.path[1] for workload in PUBLISHED} | {"overwrites-small"},
             {*bench.ROW_SETS["published"], "count-repeated", "overwrites"},
         )
 
     def test_every_workload_was_compared_with_a_recent_etcd(self):
         result = page.read_comparison(page.ROOT)
         self.assertIsNone(conditions.etcd_warning(result["setup"]["versions"]["etcd"]))
-        unmeasured = {workload.path[1] for workload in published.WORKLOADS if "etcd" not in workload.results(result)}
-        self.assertEqual(unmeasured, set())
+        unmeasured = {workload.path[1] for workload in PUBLISHED if "etcd" not in workload.results(result)}
+        pending = set() if "later" in result else {"many-keys", "ceilings", *bench.ROW_SETS["calls"]}
+        self.assertEqual(unmeasured - pending, set())
 
     def test_no_result_is_from_a_quick_trial(self):
-        paths = (page.RESULT, page.OVERWRITES_RESULT, page.VOLUME_RESULT)
+        paths = list((page.ROOT / page.RESULT).parent.glob("benchmarks*.json"))
+        self.assertGreaterEqual(len(paths), 3)
         self.assertEqual([path for path in paths if saved(path)["setup"]["quick"]], [])
 
     def checkout_with(self, result):
@@ -58,6 +62,24 @@ class BenchmarkPage(unittest.TestCase):
         root = self.checkout_with(result)
         self.assertEqual(page.outdated(root), [page.PAGE, page.CHART, page.README])
         self.assertIn("for Quorate in `puts`", page.generate(root)[page.PAGE])
+
+    def test_the_rows_of_a_later_run_take_precedence(self):
+        result = saved(page.RESULT)
+        root = self.checkout_with(result)
+        costs = {"Put": (20, 10), "Get": (5, 10), "Delete": (40, 10)}
+        calls = {
+            case: {"quorate": [{"server_cpu_us": a}], "etcd": [{"server_cpu_us": b}]} for case, (a, b) in costs.items()
+        }
+        puts = {"quorate": [{"ops_per_sec": 7}], "etcd": [{"ops_per_sec": 3}]}
+        later = result | {"load": {"puts": puts}, "data": {}, "state": {"calls-grpc": calls, "many-keys": puts}}
+        (root / page.LATER_RESULT).write_text(json.dumps(later), "utf-8")
+        files = page.generate(root)
+        self.assertIn("| Puts | Native | 7 | 3 |  |  |\n| Puts, 5 million keys | Native | 7 | 3 |", files[page.README])
+        for part in (
+            "The rows `puts`, `calls-grpc`, `many-keys` are from a later run",
+            "|\n| etcd gRPC | Delete | 40 | 10 | **0.25** |\n| etcd gRPC | Put | 20 | 10 | **0.5** |\n\n",
+        ):
+            self.assertIn(part, files[page.PAGE])
 
     def test_the_large_overwrites_keep_their_own_version(self):
         result = saved(page.RESULT)
@@ -89,10 +111,14 @@ class Tables(unittest.TestCase):
 
     def test_the_busiest_thread_and_node_give_the_ceilings(self):
         ours = [{"busiest_thread": name, "busiest_thread_us": us} for name, us in (("a", 90), ("b", 30), ("b", 20))]
-        results = {"quorate": ours, "etcd": [{"busiest_node_us": 100}]}
-        self.assertEqual(tables.ceilings({"load": {"puts": results}}), "", "that load lets the threads sleep")
+        ours = [figures | {"busiest_thread_share": 0.4, "server_cpu_us": 150} for figures in ours]
+        results = {"quorate": ours, "etcd": [{"busiest_node_us": 100, "server_cpu_us": 200}]}
+        self.assertEqual(page.ceilings({"load": {"puts": results}}), [], "that load lets the threads sleep")
         result = {"load": {"thousand": results}}
-        self.assertIn("| Puts, 1,000 clients | `b` | 30 | 33,000 | 100 | 40,000–80,000 |", tables.ceilings(result))
+        self.assertIn(
+            "| Puts, 1,000 clients | `b` | 30 | 40 | 150 | 33,000 | 100 | 200 | 40,000–80,000 |",
+            page.ceilings(result)[2],
+        )
         self.assertIn("estimates", page.ceilings(result)[1])
 
     def test_a_result_without_threads_has_no_ceilings(self):

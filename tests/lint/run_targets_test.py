@@ -13,6 +13,7 @@ ROOT = Path(__file__).resolve().parents[2]
 BUILDING = (
     "bench",
     "bench --peers etcd",
+    "bench --rows calls",
     "build",
     "cluster",
     "cluster --secure",

@@ -2,6 +2,7 @@
 
 import contextlib
 import io
+import itertools
 import json
 import os
 import unittest
@@ -11,15 +12,20 @@ from unittest import mock
 
 import bench
 from cluster import ClusterError
-from perf import cached_list_row, conditions, kubernetes_row, peers, range_rows, report, rounds, volume_row
+from perf import cached_list_row, conditions, peers, published, range_rows, report, rounds, tables, volume_row
+from perf.calls.client import Call, Member, Tally, check
+from perf.calls.rows import CALL_ERRORS, CALL_ROWS
+from perf.ceilings_row import CASES as CEILING_CASES
+from perf.ceilings_row import Ceilings
 from perf.command import Command
 from perf.count_row import EtcdCount
 from perf.etcd_rows import EtcdPort, EtcdPuts, Load, parse_round, run_load
 from perf.history_rows import HistorySoak
 from perf.kubernetes_row import EQUAL_RATE, SATURATED, Kubernetes, Updates, equal_rate, parse_updates
 from perf.lock_row import NEW_LOCK, USED_LOCK, EtcdLock
+from perf.many_keys_row import ManyKeys
 from perf.overwrites_row import Overwrites
-from perf.systems import run
+from perf.systems import Usage, run
 from perf.threads import ThreadTimes, thread_nanoseconds
 from perf.verdict import target
 from perf.volume_steps import STEPS
@@ -105,9 +111,8 @@ class SecureLoads(unittest.TestCase):
         self.system.cluster.enable_history("")
 
     def test_a_saturated_round_does_a_fixed_amount_of_work(self):
-        with mock.patch.object(kubernetes_row, "OBJECTS", 200):
-            run(Updates(clients=2).command(self.system, 0))
-            measured = run_load(self.system, Updates(clients=20).command(self.system, 0.01), parse_updates)
+        run(Updates(clients=2, objects=200).command(self.system, 0))
+        measured = run_load(self.system, Updates(clients=20, objects=200).command(self.system, 0.01), parse_updates)
         work = [measured[name] for name in ("operations", "counts", "lists", "leases", "compactions")]
         self.assertEqual(work, [1500, 10, 1, 1, 1])
 
@@ -118,6 +123,52 @@ class SecureLoads(unittest.TestCase):
         with Cluster(1) as other, self.assertRaisesRegex(ClusterError, "handshake"):
             self.system.certificates = other.secure()
             run(listing.command(self.system, 1))
+
+
+class SmallRows(unittest.TestCase):
+    """Runs the rows at their smallest size, on one cluster."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.options = bench.parse_arguments(["--quick", "--seconds", "0.05", "--keys", "200"])
+        cls.options.dir = None
+        cls.system = cls.enterClassContext(Ceilings(cls.options, print).new_quorate("quorate"))
+        cls.system.cluster.enable_history("")
+        cls.enterClassContext(mock.patch.object(Usage, "settle"))
+
+    def measure(self, row_type):
+        row = row_type(self.options, lambda _: None)
+        row.measure_on([self.system])
+        return {"state": {row.name: row.figures}}
+
+    def test_every_call_gets_the_expected_reply(self):
+        state = {name: figures for row in CALL_ROWS for name, figures in self.measure(row)["state"].items()}
+        self.assertEqual(len(published.measured({"state": state}, published.CALLS)), len(published.CALLS))
+
+    def test_a_failed_call_is_an_error_on_every_interface(self):
+        member = Member(self.system, self.system.ports_from_leader()[0])
+        calls = [Call("get", ["absent"]), Call("put", ["k" * 5000], values=["v"])]
+        for row, call in itertools.product(CALL_ROWS, calls):
+            with self.subTest(row.name), contextlib.closing(row.client(member)) as client:
+                self.assertRaises(CALL_ERRORS, lambda: check([call], client.prepare([call])()))
+
+    def test_the_ceilings_have_the_figures_of_threads(self):
+        lines = tables.ceiling_lines(self.measure(Ceilings))
+        self.assertEqual([line[1] for line in lines if all(line[:7])], list(CEILING_CASES))
+
+    def test_puts_over_many_keys_are_published(self):
+        with mock.patch("perf.many_keys_row.KEYS", 100_000):
+            [(workload, _)] = published.measured(self.measure(ManyKeys))
+        self.assertTrue(workload.headline)
+
+
+class Calls(unittest.TestCase):
+    def test_a_wrong_or_missing_reply_is_an_error(self):
+        calls = [Call("range", ["a"], Tally(2, 10))]
+        check(calls, [Tally(2, 10)])
+        for replies in ([], [Tally(1, 10)], [Tally(2, 9)]):
+            with self.subTest(replies), self.assertRaises(ClusterError):
+                check(calls, replies)
 
 
 class Peers(unittest.TestCase):
@@ -157,7 +208,8 @@ class Threads(unittest.TestCase):
         after = Counter({(1, 1, "main"): 98_000, (1, 4, "read"): 6000, (2, 5, "new"): 10_000})
         with mock.patch("perf.threads.thread_nanoseconds", side_effect=[before, after]):
             busiest = ThreadTimes([1, 2]).busiest(2)
-        self.assertEqual(busiest, {"busiest_thread": "new", "busiest_thread_us": 5, "busiest_node_us": 7})
+        expected = {"busiest_thread": "new", "busiest_thread_us": 5, "busiest_thread_share": 1, "busiest_node_us": 7}
+        self.assertEqual(busiest, expected)
 
     def test_the_first_thread_of_a_process_is_called_main(self):
         self.assertIn((os.getpid(), os.getpid(), "main"), thread_nanoseconds([os.getpid()]))
@@ -190,9 +242,9 @@ class Run(unittest.TestCase):
 class Report(unittest.TestCase):
     SETUP = {"runs": 1, "cores": 2, "seconds": 2, "keys": 10, "value_size": 256}
 
-    def lines(self, **sections):
+    def lines(self, only_losses=False, **sections):
         result = {"setup": self.SETUP, "stolen_percent": 0, "state": {}} | sections
-        return [" ".join(line.split()) for line in report.text(result).splitlines()]
+        return [" ".join(line.split()) for line in report.text(result, only_losses).splitlines()]
 
     def test_the_table_has_only_the_measured_systems(self):
         lines = self.lines(load={"eventual": one_round("ops_per_sec", 30, 10)})
@@ -200,10 +252,18 @@ class Report(unittest.TestCase):
         self.assertEqual(lines[-1], "| Native | Eventual gets | Throughput (ops/s) | 30 | 10 | 3 |")
 
     def test_a_baseline_is_compared_with_the_same_load(self):
-        rates = {"inside": 1, "outside": 4, "baseline": 2}
+        rates = {"inside": 1, "outside": 4, "baseline": 2, "baseline inside": 5}
         lines = self.lines(state={"history-puts": {case: [{"ops_per_sec": rate}] for case, rate in rates.items()}})
-        self.assertEqual(lines[-2], "| Native | Puts with history | Throughput (ops/s) | 1 | | |")
+        self.assertEqual(lines[-2], "| Native | Puts with history | Throughput (ops/s) | 1 | 5 | **0.2** |")
         self.assertEqual(lines[-1], "| Native | Puts outside the history | Throughput (ops/s) | 4 | 2 | 2 |")
+
+    def test_the_losses_start_with_the_worst(self):
+        costs = {"Put": 20, "Get": 5, "Delete": 40}
+        state = {"calls-grpc": {case: one_round("server_cpu_us", cost, 10) for case, cost in costs.items()}}
+        lines = self.lines(only_losses=True, state=state)
+        self.assertEqual([line.split(" | ")[1] for line in lines if "etcd gRPC" in line], ["Delete", "Put"])
+        won = {"eventual": one_round("ops_per_sec", 30, 10)}
+        self.assertEqual(self.lines(only_losses=True, load=won)[-1], "etcd won no measurement.")
 
     def test_failed_requests_are_reported(self):
         lines = self.lines(load={"cas": {"quorate": [{"ops_per_sec": 5, "errors": 7}]}})
