@@ -30,8 +30,9 @@ class Dispatcher;
 class Scrapes;
 }  // namespace etcd_api
 
-// Used only on the thread that runs Node::loop, except for construction and destruction. Destroy it
-// after the loop has stopped, and before the loop is destroyed.
+// Each thread of the port has one. Used only on the thread that runs Node::loop, except for
+// construction and destruction. Destroy it after the loop has stopped, and before the loop is
+// destroyed.
 class EtcdApi {
  public:
   // `node` and `counters` must outlive the loop's handlers. `max_clients` limits the users for

@@ -65,7 +65,7 @@ std::size_t BytesOfCopies(const Route& route, const HttpRequest& request) {
 
 // The last sixteenth of the streams is kept for the users that have few.
 bool HasStreamShare(const Exchange& exchange, const HttpLoad& load) {
-  const std::size_t free = load.stream_limit - std::min(load.stream_limit, load.streams);
+  const std::size_t free = load.stream_limit - std::min(load.stream_limit, load.streams.total());
   return exchange.request.usage->user.empty() || free >= load.stream_limit / 16 ||
          exchange.user_client->usage->event_streams <= free;
 }

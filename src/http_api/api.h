@@ -2,15 +2,13 @@
 // order:
 //
 //   api.h                   this file: the entry point
-//   message/                requests, replies, and the resources in use
-//   access_rules.h          which callers are allowed, and their credentials (host_names.h)
 //   routes.h, parsing/      paths, parameters and bodies, which openapi.json documents
 //   idempotency.h           the Idempotency-Key header
-//   sharing/                how the requests of a port wait for their turns and their memory
-//   admission.h             the same for one request to /v1/ (reply_timer.h reports its waits)
+//   admission.h             a request's turn and its memory (reply_timer.h reports its waits)
 //   exchange.h              what the handlers know of a request (responder.h takes their reply)
-//   client_pool.h           one user_client.h for each user (scanner_pool.h for scans)
 //   watch_hub.h, events.h   the changes for event streams, and their format
+//
+// src/gateway has what it shares with the etcd API: messages, access rules, lanes and clients.
 #pragma once
 
 #include <boost/asio/io_context.hpp>
@@ -29,7 +27,8 @@
 
 namespace quorate {
 
-// Used only on the thread that runs `loop`, except for construction and destruction.
+// Each thread of the port has one. Used only on the thread that runs `loop`, except for
+// construction and destruction.
 class HttpApi {
  public:
   // `cluster` says how to reach the members. Its only endpoint is this node's client port.

@@ -96,13 +96,13 @@ Result<std::shared_ptr<WatchHub>> HubFor(gateway::UserClient& user, std::uint32_
         "this node has no memory for a further connection to the cluster. Use another node, or "
         "raise --memory"));
   }
-  if (load.watch_hubs >= load.max_clients) {
+  if (load.watch_hubs.total() >= load.max_clients) {
     load.CountRejection(HttpLoad::Limit::kStreams);
     return tl::make_unexpected(internal::MakeError(
         ErrorCode::kTooMany, ErrorClass::kNotExecuted,
         "event streams have reached their limit of " + std::to_string(load.max_clients) +
             " connections to the cluster. Use another node, or raise --max-connections",
-        load.watch_hubs, load.max_clients));
+        load.watch_hubs.total(), load.max_clients));
   }
   auto hub = std::make_shared<WatchHub>(user, watch_quota);
   if (watch_quota == 0) user.shared_watch_hub = hub;
@@ -155,11 +155,11 @@ WatchHub::WatchHub(const gateway::UserClient& user, std::uint32_t quota)
       charge_(user.memory().ChargeClient()),
       quota_(quota),
       client_(loop_, user.options()) {
-  ++load_.watch_hubs;
+  load_.watch_hubs += 1;
 }
 
 WatchHub::~WatchHub() {
-  --load_.watch_hubs;
+  load_.watch_hubs -= 1;
 }
 
 void WatchHub::Next(const Range& range, const WatchOptions& options, Reader reader) {

@@ -49,6 +49,7 @@
 #include "src/server/startup/first_index.h"
 #include "src/server/startup/listeners.h"
 #include "src/server/startup/recovery.h"
+#include "src/server/status/gateway_sampler.h"
 #include "src/server/status/log_batch_history.h"
 #include "src/server/status/monitor.h"
 #include "src/server/status/replica_verifier.h"
@@ -92,8 +93,10 @@ class Server final : private Host {
   storage::Status StartEtcdPort();
   void OnDevHistory(const Validation<>& enabled);
 
-  // Called on the HTTP thread.
-  void ServeHttp(const HttpRequest& request, HttpReplyCallback respond);
+  HttpCallbacks HttpPortCallbacks();
+  HttpLoad HttpPortLoad();
+  // Called on the HTTP thread with that number.
+  void ServeHttp(std::size_t thread, const HttpRequest& request, HttpReplyCallback respond);
 
   // Called from the event loop.
   void Pump();
@@ -131,11 +134,13 @@ class Server final : private Host {
   const TransportSecurity etcd_security_;  // off unless the etcd port has its own certificate
   const raft::Time started_;
   const memory::Pools pools_;
-  gateway::CallInbox call_inbox_;  // outlives the calls of both gateways
+  const std::size_t gateway_threads_;  // of each port
+  gateway::CallInbox call_inbox_;      // outlives the calls of both gateways
   Loop loop_;
   SignalHandler signals_{loop_.io(), log_};
   StartupProgress progress_;
   Metrics metrics_;
+  GatewaySampler gateway_sampler_{loop_.io(), metrics_};
   CertificateWatcher certificates_{loop_, log_, options_, security_, etcd_security_, metrics_};
   RoleReporter role_reporter_{log_, metrics_};
   LogBatchHistory log_batches_;
@@ -171,7 +176,7 @@ class Server final : private Host {
   std::unique_ptr<Monitor> monitor_;
   std::unique_ptr<ShutdownSequence> shutdown_;
   std::unique_ptr<etcd_api::DevHistory> dev_history_;  // only with --dev
-  std::atomic<bool> awaits_dev_history_ = false;       // The HTTP thread reads it.
+  std::atomic<bool> awaits_dev_history_ = false;       // The HTTP threads read it.
 
   std::unique_ptr<HttpRouter> http_router_;   // created before recovery
   std::shared_ptr<tls::PipeListener> pipes_;  // the same

@@ -616,6 +616,13 @@ class ThreeNodes(Programs):
         for name in ("max-age", "max_age"):
             self.assertEqual(self.cluster[1].http(f"/v1/watch?{name}=2s", timeout=15, method="HEAD")[0], 200)
 
+    def test_gateway_threads(self):
+        """Added in release 0.22.0."""
+        node = shlex.join(as_flags(self.cluster[1]))
+        for value in ("auto", "13"):
+            self.program("quorated", f"{node} --gateway-threads {value} --print-config", says=value)
+            self.program("quorated", f"{node} --print-config", env={"QUORATE_GATEWAY_THREADS": value}, says=value)
+
     def test_capacity(self):
         """Added in release 0.10.0."""
         node = self.cluster.leader()

@@ -143,7 +143,7 @@ void RunOne(std::string_view input) {
     }
     peer.Close(open);
   }
-  QUORATE_ASSERT(load.streams == 0 && load.body_bytes == 0, "all resources are returned");
+  QUORATE_ASSERT(load.streams.total() == 0 && load.body_bytes == 0, "all resources are returned");
 }
 
 std::vector<std::string> Seeds() {

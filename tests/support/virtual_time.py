@@ -32,7 +32,8 @@ def python_arguments(test):
 
 def variables_for(root):
     source = root / launcher.SOURCE.name
-    inherited = {name: value for name, value in os.environ.items() if name.startswith(("GTEST_", "LD_LIBRARY_PATH"))}
+    prefixes = ("GTEST_", "LD_LIBRARY_PATH", "QUORATE_GATEWAY_THREADS")
+    inherited = {name: value for name, value in os.environ.items() if name.startswith(prefixes)}
     return {
         "PYTHONPATH": f"{source}/jepsen:{source}/tests/integration",
         "QUORATE_DEADLINE": "10s",

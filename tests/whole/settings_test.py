@@ -39,7 +39,7 @@ EXCUSED = {
     "the harness reads the log": "log-level log-format log-file",
     "they need a collector": "otlp-endpoint trace-sample",
 }
-SEEDED = [tuning.flags_of(Plan("register", seed=seed), 1) for seed in range(40)]
+SEEDED = [tuning.flags_of(Plan("etcd-register", seed=seed), 1) for seed in range(40)]
 
 
 def quorated(*words):

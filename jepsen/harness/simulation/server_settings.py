@@ -18,6 +18,7 @@ BUFFERS = {
     "--max-client-bytes": (None, "32MiB"),
     "--max-in-flight-bytes": (None, "4MiB"),
 }
+GATEWAY_THREADS = ("1", "2", "4", "4")  # A simulated machine has two cores, so its default is 1.
 CHANGE_BYTES = 128  # about what a change with a short value takes of --watch-bytes
 MAX_WATCH_KIBIBYTES = 16 << 10  # the default of the smallest --memory
 
@@ -29,6 +30,10 @@ def choose(seed: int, node: int, with_buffers: bool, value_bytes: int | None = N
     if value_bytes and (size := chosen.get("--watch-bytes")):
         chosen["--watch-bytes"] = _scale_for_values(size, value_bytes)
     return chosen
+
+
+def choose_gateway_threads(seed: int, node: int) -> dict[str, str]:
+    return {"--gateway-threads": random.Random(f"{seed}/gateway-threads/{node}").choice(GATEWAY_THREADS)}
 
 
 def _scale_for_values(size: str, value_bytes: int) -> str:

@@ -1,5 +1,6 @@
 #include "src/etcd_api/auth/policy_editor.h"
 
+#include <algorithm>
 #include <boost/asio/post.hpp>
 #include <chrono>
 #include <system_error>
@@ -12,6 +13,7 @@ namespace {
 
 constexpr std::chrono::seconds kPolicyCatchUpTimeout{5};
 constexpr std::chrono::seconds kMaxEditWait{60};
+constexpr std::chrono::milliseconds kCommonJobPollInterval{20};
 // A policy has up to 1 MiB, and a connection may have 16 MiB of unread replies.
 constexpr std::size_t kMaxPolicyReads = 12;
 
@@ -133,11 +135,28 @@ void PolicyEditor::Attempt(Queue& queue) {
   StartReads();
 }
 
-// Any other change can defeat one in the common queue, so later jobs wait until it is done.
+Call::Clock::time_point PolicyEditor::EarliestCommonJob() {
+  const MutexLock lock(shared_->mutex);
+  const auto common = queues_.find("");
+  auto earliest =
+      common != queues_.end() ? common->second.front().arrived : Call::Clock::time_point::max();
+  shared_->common_jobs[this] = earliest;
+  for (const auto& [editor, arrived] : shared_->common_jobs) earliest = std::min(earliest, arrived);
+  return earliest;
+}
+
+// Any other change can defeat one in a common queue, so later jobs wait until it is done.
 void PolicyEditor::StartReads() {
+  const Call::Clock::time_point earliest = EarliestCommonJob();
   while (reading_ < kMaxPolicyReads && !to_read_.empty()) {
-    const auto common = queues_.find("");
-    if (common != queues_.end() && common->second.front().arrived < to_read_.begin()->first) return;
+    if (earliest < to_read_.begin()->first) {
+      retry_timer_.expires_after(kCommonJobPollInterval);
+      retry_timer_.async_wait(
+          [retry = Then(&PolicyEditor::StartReads)](const boost::system::error_code& error) {
+            if (!error) retry();
+          });
+      return;
+    }
     Queue& queue = *to_read_.extract(to_read_.begin()).mapped();
     ++reading_;
     Read(queue.front().exchange, Then(&PolicyEditor::OnRead, std::ref(queue)));

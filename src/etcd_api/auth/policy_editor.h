@@ -3,10 +3,11 @@
 // A native change replaces whole users and roles. Each is therefore conditional on those that it
 // was planned for, and is planned again after a conflict. Changes that would conflict share a
 // queue, and the queues run concurrently. At most one password is being hashed. Each thread of the
-// port has its own queues, whose changes conflict like those of different members.
+// port has its own queues, but all wait for an earlier job in any thread's common queue.
 #pragma once
 
 #include <atomic>
+#include <boost/asio/steady_timer.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <deque>
@@ -52,10 +53,15 @@ class PolicyEditor : public std::enable_shared_from_this<PolicyEditor> {
   struct Shared {
     std::atomic<std::size_t> jobs = 0;
     Mutex hashing;  // only the threads that hash take it
+    Mutex mutex;
+    // The arrival of the first job in each common queue.
+    std::map<const PolicyEditor*, Call::Clock::time_point> common_jobs QUORATE_GUARDED_BY(mutex);
   };
 
   void Enqueue(Job job);
   void HashNextPassword();
+  // Publishes this thread's first common job, and returns the earliest arrival of any thread's.
+  Call::Clock::time_point EarliestCommonJob();
   void StartReads();
   // The steps of a queue's first job.
   void Start(Queue& queue);
@@ -79,6 +85,8 @@ class PolicyEditor : public std::enable_shared_from_this<PolicyEditor> {
   const std::shared_ptr<Shared> shared_;
   std::multimap<Call::Clock::time_point, Queue*> to_read_;  // by the arrival of the first job
   std::size_t reading_ = 0;
+  boost::asio::steady_timer retry_timer_{
+      node_.loop};              // while another thread may hold up `to_read_`
   std::deque<Queue*> to_hash_;  // the first one's password is being hashed
   std::future<void> hashing_;   // its destructor waits for the thread
 };

@@ -1,5 +1,5 @@
-// Counts the calls of the etcd port, over gRPC and JSON. It is updated on the thread of the port,
-// and /metrics reports a copy.
+// Counts the calls of the etcd port, over gRPC and JSON. Each thread of the port counts its own,
+// and /metrics reports the sum.
 #pragma once
 
 #include <array>
@@ -31,6 +31,8 @@ struct MethodCounters {
 };
 
 struct CallCounters {
+  void Add(const CallCounters& other);
+
   // The keys are parts of literals, such as "etcdserverpb.KV/Range". All methods that the port does
   // not serve count as "other", so callers cannot add keys.
   std::map<std::string_view, MethodCounters> methods;

@@ -1,5 +1,5 @@
-// The resources that the clients of the HTTP port use, and the limits on them. The server and the
-// API both count here, on the HTTP thread. /metrics reports a copy.
+// The resources that the clients of the HTTP or etcd port use, and the limits on them. Each thread
+// of the port has a copy, in which the server and the API count. /metrics reports the sum.
 #pragma once
 
 #include <array>
@@ -8,6 +8,7 @@
 #include <memory>
 
 #include "src/gateway/message/call_inbox.h"
+#include "src/gateway/message/port_count.h"
 #include "src/gateway/message/shared_objects.h"
 #include "src/memory/account.h"
 #include "src/memory/pool.h"
@@ -22,7 +23,9 @@ struct HttpLoad {
   enum class Limit : std::uint8_t { kConnections, kRequests, kStreams, kMemory };
   static constexpr std::array kLimitNames = {"connections", "requests", "streams", "memory"};
 
-  void CountRejection(Limit limit) { ++rejections[static_cast<std::size_t>(limit)]; }
+  void CountRejection(Limit limit, std::size_t count = 1) {
+    rejections[static_cast<std::size_t>(limit)] += count;
+  }
   std::shared_ptr<memory::Account> NewAccount() const {
     return std::make_shared<memory::Account>(pools.clients, port);
   }
@@ -43,9 +46,9 @@ struct HttpLoad {
   std::size_t max_clients = 0;
 
   std::size_t connections = 0;
-  std::size_t requests = 0;  // in flight, without event streams
-  std::size_t streams = 0;
-  std::size_t watch_hubs = 0;
+  gateway::PortCount requests{};  // in flight, without event streams
+  gateway::PortCount streams{};
+  gateway::PortCount watch_hubs{};
   // These two are only for metrics. The accounts limit the memory.
   std::size_t body_bytes = 0;   // of requests and replies, without events
   std::size_t event_bytes = 0;  // an event that several streams share counts once

@@ -73,7 +73,5 @@ struct HttpReply {
 };
 
 using HttpReplyCallback = std::function<void(HttpReply)>;  // call once, from any thread
-// Runs on the HTTP thread.
-using HttpHandler = std::function<void(const HttpRequest&, HttpReplyCallback)>;
 
 }  // namespace quorate

@@ -1,4 +1,4 @@
-// How much memory this process may use.
+// How much memory and CPU time this process may use.
 #pragma once
 
 #include <cstdint>
@@ -7,6 +7,10 @@
 
 namespace quorate::server {
 
+inline constexpr const char* kGroupRoot = "/sys/fs/cgroup";
+// The text of /proc/self/cgroup.
+std::string OwnGroups();
+
 // In bytes: the machine's memory, or the lowest limit of this process's control groups.
 std::uint64_t MemoryLimit();
 
@@ -14,5 +18,7 @@ std::uint64_t MemoryLimit();
 // /proc/self/cgroup) names below the mount point `root`, and of their ancestors. The largest number
 // if there is none.
 std::uint64_t GroupMemoryLimit(const std::filesystem::path& root, const std::string& membership);
+// The same for the CPU quota, in cores and rounded up.
+std::uint64_t GroupCpuLimit(const std::filesystem::path& root, const std::string& membership);
 
 }  // namespace quorate::server

@@ -8,6 +8,7 @@
 //   dev_mode.h       the defaults of --dev
 //   etcd_hints.h     names the equivalents of etcd's flags and variables
 //   memory_flags.h   divides --memory, whose default follows from memory_limit.h
+//   gateway_threads.h   the number of threads for the HTTP and etcd ports
 #pragma once
 
 #include <spdlog/common.h>
@@ -79,6 +80,7 @@ struct ServerOptions {
   // Maps advertised client addresses to the addresses that the HTTP API connects to.
   std::map<std::string, std::string> http_api_routes;
   std::size_t max_http_streams = 10'000;
+  std::optional<std::size_t> gateway_threads;  // empty: see gateway_threads.h
   // FitToFileLimit() may lower these. A port closes a new connection at once if the process has as
   // many descriptors open as its number says.
   std::size_t http_spare_connections = 1'000;  // besides the streams

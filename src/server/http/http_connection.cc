@@ -14,6 +14,7 @@
 
 #include "client/common/portability.h"
 #include "src/http_api/api.h"
+#include "src/server/http/connection_table.h"
 #include "src/server/http/http_limits.h"
 #include "src/server/http/reply_format.h"
 #include "src/server/net/connection.h"
@@ -79,7 +80,7 @@ void HttpConnection::QueueHandshake() {
   };
   if (stream_.handshake_begun()) return owner_.handshakes().Add(step);
   SetTimeout(kHttpIdleTimeout);
-  awaits_turn = true;
+  record->awaits_turn = true;
   owner_.handshakes().AddFirst(step, [weak = weak_from_this()] {
     const auto connection = weak.lock();
     return connection == nullptr || IsAbandonedHandshake(connection->stream_);
@@ -89,9 +90,9 @@ void HttpConnection::QueueHandshake() {
 void HttpConnection::ContinueHandshake() {
   if (!stream_.socket().is_open()) return;
   if (IsAbandonedHandshake(stream_)) return Close();
-  if (std::exchange(awaits_turn, false)) {
+  if (record->awaits_turn.exchange(false)) {
     SetTimeout(kHttpHandshakeTimeout);
-    owner_.OnStageChanged(*this, stage());  // It now counts as the newest.
+    owner_.OnStageChanged(*this);  // It now counts as the newest.
   }
   using Progress = tls::Stream::HandshakeStatus;
   const Progress progress = stream_.Handshake();
@@ -230,8 +231,8 @@ bool HttpConnection::ReserveRequest() {
   if (request_memory_.account() == nullptr) request_memory_ = memory::Charge(request_.account);
   if (request_memory_.TryResize(bytes)) return true;
   if (stage() == Stage::kBusy &&
-      request_.account->Ask(
-          {memory::Purpose::kRequest, bytes, bytes * (load_.requests + load_.streams)})) {
+      request_.account->Ask({memory::Purpose::kRequest, bytes,
+                             bytes * (load_.requests.total() + load_.streams.total())})) {
     request_memory_.Resize(bytes);
     return true;
   }
@@ -259,7 +260,7 @@ void HttpConnection::Dispatch() {
   if (auto valid = owner_.ValidateCapacity(*this); !valid) {
     return SendReply(std::move(valid.error()));
   }
-  in_flight_ = ScopedCount(kind_ == Kind::kShort ? load_.requests : load_.streams);
+  in_flight_ = BasicScopedCount(kind_ == Kind::kShort ? load_.requests : load_.streams);
   if (kind_ == Kind::kLongRunning) WatchForClose();
   deadline_ = Clock::time_point::max();  // the handler enforces its own deadline
   owner_.Serve(request_, [&io = io_, weak = weak_from_this()](HttpReply reply) {

@@ -126,9 +126,9 @@ class HttpConnection final : public PortConnection,
   bool discarding_input_ = false;
   DepartureProbe departure_;
   boost::asio::steady_timer departure_timer_{io_};
-  bool checks_departure_ = false;  // the timer is running
-  ScopedCount in_flight_;          // in HttpLoad::requests or HttpLoad::streams
-  ScopedCount buffered_;           // in HttpLoad::body_bytes
+  bool checks_departure_ = false;                   // the timer is running
+  BasicScopedCount<gateway::PortCount> in_flight_;  // in HttpLoad::requests or HttpLoad::streams
+  ScopedCount buffered_;                            // in HttpLoad::body_bytes
 
   // One write sends these three parts in order. A short body is appended to `head_`.
   std::string head_;

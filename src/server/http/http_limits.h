@@ -19,8 +19,8 @@ inline constexpr std::size_t kHttpFewConnections = 16;
 // Connections in a TLS handshake or in the middle of a header. They hold more memory than idle
 // ones.
 inline constexpr std::size_t kHttpMaxIncomplete = 1'000;
-// The port stops accepting when this many handshakes wait for its thread, or a quarter of its limit
-// on connections. A burst would otherwise exceed the limit above, and clients would be closed
+// The port stops accepting when this many handshakes wait for its threads, or a quarter of its
+// limit on connections. A burst would otherwise exceed the limit above, and clients would be closed
 // before their turn.
 inline constexpr std::size_t kHttpMaxQueuedHandshakes = 512;
 

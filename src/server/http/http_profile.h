@@ -21,7 +21,7 @@ namespace quorate::server {
 struct HttpProfile {
   // `input` has already been read from the stream, and starts with the HTTP/2 preface.
   using Http2Factory = std::function<std::shared_ptr<PortConnection>(
-      PortConnection::Port& port, tls::Stream stream, std::string input)>;
+      std::size_t thread, PortConnection::Port& port, tls::Stream stream, std::string input)>;
 
   const char* thread_name = "http";
   TransportSecurity::Port port = TransportSecurity::Port::kHttp;

@@ -13,11 +13,13 @@
 #include "src/node/replica.h"
 #include "src/server/config/options.h"
 #include "src/server/http/connection_shares.h"
+#include "src/server/http/http_server.h"
 #include "src/server/http/page.h"
 #include "src/server/net/listener.h"
 #include "src/server/net/transport_security.h"
 #include "src/server/service/service.h"
 #include "src/server/startup/recovery.h"
+#include "src/server/status/gateway_sampler.h"
 #include "src/server/status/monitor.h"
 #include "src/server/util/clock.h"
 #include "src/server/util/try_report.h"
@@ -143,32 +145,37 @@ HttpReply OnlyGetAndHeadReply() {
 
 HttpRouter::HttpRouter(const Deps& deps)
     : loop_io_(deps.loop_io),
-      http_io_(deps.http_io),
+      server_(deps.server),
+      sampler_(deps.sampler),
       progress_(deps.progress),
-      load_(deps.load),
-      api_(deps.http_io, deps.options.id, ClusterOptionsOf(deps),
-           {.allow_remote = deps.options.http_api,
-            .host_names = OwnHostNames(deps.options),
-            .certificate_names = [security = deps.security] { return security.HostNames(); }},
-           deps.load),
-      metrics_(deps.http_io, kPauseBetweenMetricsPages,
-               [this](HttpReplyCallback done) { RenderMetrics(std::move(done)); }) {}
+      metrics_(deps.loop_io, kPauseBetweenMetricsPages,
+               [this](HttpReplyCallback done) { RenderMetrics(std::move(done)); }) {
+  const gateway::AccessRules rules{
+      .allow_remote = deps.options.http_api,
+      .host_names = OwnHostNames(deps.options),
+      .certificate_names = [security = deps.security] { return security.HostNames(); }};
+  for (std::size_t thread = 0; thread < server_.threads(); ++thread) {
+    apis_.push_back(std::make_unique<HttpApi>(server_.io(thread), deps.options.id,
+                                              ClusterOptionsOf(deps), rules, server_.load(thread)));
+  }
+}
 
 void HttpRouter::OnServing(Node node) {
   node_.emplace(std::move(node));
 }
 
-Validation<HttpReply> HttpRouter::ValidateBodyAllowed(const HttpRequest& request) const {
+Validation<HttpReply> HttpRouter::ValidateBodyAllowed(std::size_t thread,
+                                                      const HttpRequest& request) const {
   if (!HttpApi::Owns(request.path())) return tl::make_unexpected(OnlyGetAndHeadReply());
-  api_.ChargeToUser(request);
-  return api_.ValidateCaller(request);
+  apis_[thread]->ChargeToUser(request);
+  return apis_[thread]->ValidateCaller(request);
 }
 
-void HttpRouter::Route(const HttpRequest& request, HttpReplyCallback respond) {
-  if (HttpApi::Owns(request.path())) return api_.Handle(request, std::move(respond));
+void HttpRouter::Route(std::size_t thread, const HttpRequest& request, HttpReplyCallback respond) {
+  if (HttpApi::Owns(request.path())) return apis_[thread]->Handle(request, std::move(respond));
   if (request.method != "GET" && request.method != "HEAD") return respond(OnlyGetAndHeadReply());
-  if (*api_.access_rules().has_users) ChargeToViewer(request);
-  const auto viewer = ValidateViewer(request, api_.access_rules());
+  if (*access_rules().has_users) ChargeToViewer(request);
+  const auto viewer = ValidateViewer(request, access_rules());
   if (!viewer && !IsPublicPath(request.path())) {
     return respond({.status = 403, .body = std::string(viewer.error()) + "\n"});
   }
@@ -179,9 +186,10 @@ void HttpRouter::Route(const HttpRequest& request, HttpReplyCallback respond) {
     if (page.status != 200) return respond(std::move(page));
     respond(http_api::EvaluateForRead(preconditions, std::nullopt).value_or(std::move(page)));
   };
-  auto render = request.path() == "/metrics" ? MetricsRenderer(request)
+  auto render = request.path() == "/metrics" ? MetricsRenderer(thread, request)
                                              : PageRenderer(request, viewer.has_value());
-  gateway::SendDocument(http_io_, request, std::move(render), std::move(finish), &load_);
+  gateway::SendDocument(server_.io(thread), request, std::move(render), std::move(finish),
+                        &server_.load(thread));
 }
 
 gateway::RenderDocument HttpRouter::PageRenderer(const HttpRequest& request, bool is_viewer) {
@@ -198,23 +206,33 @@ gateway::RenderDocument HttpRouter::PageRenderer(const HttpRequest& request, boo
   };
 }
 
-// The replies take turns with the port's other work, because the page is large.
-gateway::RenderDocument HttpRouter::MetricsRenderer(const HttpRequest& request) {
-  return [this, account = request.account, usage = request.usage](HttpReplyCallback done) {
-    metrics_.Get([this, account, usage,
-                  done = std::move(done)](const std::shared_ptr<const HttpReply>& page) {
-      api_.lanes().Convert({account, usage}, page->body.size(), [page, done] {
+// The replies take turns with the thread's other work, because the page is large. `send` is only
+// moved on its way, so that the connection's account is released on its own thread.
+gateway::RenderDocument HttpRouter::MetricsRenderer(std::size_t thread,
+                                                    const HttpRequest& request) {
+  using Metrics = gateway::SharedPage<HttpReply>;
+  return [this, thread, account = request.account, usage = request.usage](HttpReplyCallback done) {
+    Metrics::Deliver send = [&lanes = apis_[thread]->lanes(), account, usage,
+                             done = std::move(done)](const Metrics::Page& page) {
+      lanes.Convert({account, usage}, page->body.size(), [page, done] {
         done({page->status, page->content_type, page->body});
       });
+    };
+    auto send_back = [&io = server_.io(thread),
+                      send = std::move(send)](const Metrics::Page& page) mutable {
+      boost::asio::post(io, [send = std::exchange(send, nullptr), page] { send(page); });
+    };
+    boost::asio::post(loop_io_, [this, send_back = std::move(send_back)]() mutable {
+      metrics_.Get(std::move(send_back));
     });
   };
 }
 
 void HttpRouter::RenderMetrics(HttpReplyCallback done) {
-  boost::asio::post(loop_io_, [this, load = load_, done = std::move(done)] {
-    if (!node_) return done(NotServingYet());
+  if (!node_) return done(NotServingYet());
+  sampler_.Sample([&monitor = node_->monitor, done = std::move(done)] {
     ReplyOrFail(done, [&] {
-      done({200, "text/plain; version=0.0.4; charset=utf-8", node_->monitor.MetricsPage(load)});
+      done({200, "text/plain; version=0.0.4; charset=utf-8", monitor.MetricsPage()});
     });
   });
 }
@@ -224,7 +242,7 @@ void HttpRouter::RenderMetrics(HttpReplyCallback done) {
 OverviewFeed& HttpRouter::FeedFor(const std::string& user) {
   using http_api::Visibility;
   Visibility visibility = Visibility::kStatus;
-  Options options = api_.client_options();
+  Options options = client_options();
   if (node_ && ValidateAdmin(user)) {
     const auto access = node_->replica.state().access();
     const bool authenticated = access != nullptr && access->enforced;

@@ -4,6 +4,7 @@
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/ip/tcp.hpp>
+#include <cstddef>
 #include <functional>
 #include <map>
 #include <memory>
@@ -11,6 +12,7 @@
 #include <string>
 #include <string_view>
 #include <utility>
+#include <vector>
 
 #include "client/common/validation.h"
 #include "src/gateway/message/message.h"
@@ -22,6 +24,8 @@
 
 namespace quorate::server {
 
+class GatewaySampler;
+class HttpServer;
 class Monitor;
 class Replica;
 class Service;
@@ -29,7 +33,7 @@ class StartupProgress;
 class TransportSecurity;
 struct ServerOptions;
 
-// Requests arrive on the HTTP thread, which also serves /v1/. All other paths read the node's state
+// Requests arrive on the HTTP threads, which also serve /v1/. All other paths read the node's state
 // and are therefore served on the event loop thread.
 class HttpRouter {
  public:
@@ -38,8 +42,8 @@ class HttpRouter {
     const ServerOptions& options;
     const TransportSecurity& security;
     boost::asio::io_context& loop_io;
-    boost::asio::io_context& http_io;
-    HttpLoad& load;
+    HttpServer& server;
+    GatewaySampler& sampler;
     const StartupProgress& progress;
     // The bound address of this node's client port.
     boost::asio::ip::tcp::endpoint client_endpoint;
@@ -57,24 +61,24 @@ class HttpRouter {
   explicit HttpRouter(const Deps& deps);
 
   // The settings of the HTTP API, from which the etcd API derives its own. Thread-safe.
-  const Options& client_options() const { return api_.client_options(); }
-  const gateway::AccessRules& access_rules() const { return api_.access_rules(); }
+  const Options& client_options() const { return apis_.front()->client_options(); }
+  const gateway::AccessRules& access_rules() const { return apis_.front()->access_rules(); }
 
   // Enables the paths that need a running node. Before this call they return 503 with the startup
   // progress, while "/" and /healthz succeed. Event loop thread only.
   void OnServing(Node node);
 
-  // Decides from the headers whether the body is read. The error is the reply. HTTP thread only.
-  Validation<HttpReply> ValidateBodyAllowed(const HttpRequest& request) const;
-  // HTTP thread only.
-  void Route(const HttpRequest& request, HttpReplyCallback respond);
+  // These two are called on the HTTP thread with that number.
+  // Decides from the headers whether the body is read. The error is the reply.
+  Validation<HttpReply> ValidateBodyAllowed(std::size_t thread, const HttpRequest& request) const;
+  void Route(std::size_t thread, const HttpRequest& request, HttpReplyCallback respond);
 
  private:
-  // These run on the HTTP thread.
+  // These run on an HTTP thread.
   gateway::RenderDocument PageRenderer(const HttpRequest& request, bool is_viewer);
-  gateway::RenderDocument MetricsRenderer(const HttpRequest& request);
-  void RenderMetrics(HttpReplyCallback done);
+  gateway::RenderDocument MetricsRenderer(std::size_t thread, const HttpRequest& request);
   // These run on the event loop thread.
+  void RenderMetrics(HttpReplyCallback done);
   HttpReply ServePage(std::string_view path, const std::string& user, bool is_viewer) const;
   HttpReply NotServingYet() const;
   OverviewFeed& FeedFor(const std::string& user);
@@ -85,12 +89,12 @@ class HttpRouter {
   Validation<HttpReply> ValidateAdmin(const std::string& user) const;
 
   boost::asio::io_context& loop_io_;
-  boost::asio::io_context& http_io_;
+  HttpServer& server_;
+  GatewaySampler& sampler_;
   const StartupProgress& progress_;
-  HttpLoad& load_;                          // used by the HTTP thread
-  HttpApi api_;                             // used by the HTTP thread
-  gateway::SharedPage<HttpReply> metrics_;  // used by the HTTP thread
-  std::optional<Node> node_;                // used by the event loop thread
+  std::vector<std::unique_ptr<HttpApi>> apis_;  // one for each HTTP thread
+  gateway::SharedPage<HttpReply> metrics_;      // used by the event loop thread
+  std::optional<Node> node_;                    // used by the event loop thread
   // By visibility and user. Used by the event loop thread.
   std::map<std::pair<http_api::Visibility, std::string>, OverviewFeed> feeds_;
 };

@@ -15,7 +15,10 @@
 
 namespace quorate::server {
 
-// Used only on the server's thread. The server and pending socket operations keep it alive.
+struct ConnectionRecord;
+
+// Used only on the thread that it was dealt to. That thread and pending socket operations keep it
+// alive.
 class PortConnection {
  public:
   using Clock = std::chrono::steady_clock;
@@ -26,7 +29,6 @@ class PortConnection {
     kIncomplete,  // in the TLS handshake, or in the middle of a header
     kBusy,        // from the end of a request's header to the end of its reply
   };
-  static constexpr std::size_t kStages = 3;
 
   class Port {
    public:
@@ -34,7 +36,7 @@ class PortConnection {
     // Applies the port's rules for encryption and client certificates.
     virtual Validation<const char*> ValidateAccess(const tls::Stream& stream,
                                                    const HttpRequest& request) = 0;
-    virtual void OnStageChanged(PortConnection& connection, Stage before) = 0;
+    virtual void OnStageChanged(PortConnection& connection) = 0;
     virtual void OnClosed(PortConnection& connection) = 0;
   };
 
@@ -57,16 +59,16 @@ class PortConnection {
   Clock::time_point opened_at() const { return opened_at_; }
   bool used() const { return used_; }  // it has had a request
 
-  List::iterator position{};  // in the port's list
-  bool awaits_turn = false;   // for the first step of its handshake, so it is not to blame
-  memory::Charge overhead;    // of the idle connection, which the port's own account holds
+  List::iterator position{};                 // in the thread's list
+  std::shared_ptr<ConnectionRecord> record;  // in the port's table
+  memory::Charge overhead;  // of the idle connection, which the port's own account holds
 
  protected:
   Port& port() const { return port_; }
   void MarkUsed() { used_ = true; }
   void SetStage(Stage stage) {
     if (stage == Stage::kBusy) MarkUsed();
-    if (stage != stage_) port_.OnStageChanged(*this, std::exchange(stage_, stage));
+    if (std::exchange(stage_, stage) != stage) port_.OnStageChanged(*this);
   }
 
  private:

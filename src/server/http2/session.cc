@@ -244,7 +244,8 @@ bool Http2Session::AdmitStream() {
   // processed, so the client would repeat their writes.
   if (draining_) return false;
   const std::size_t live = *context_.live_streams;
-  const std::size_t free = kHttp2MaxStreams - std::min(kHttp2MaxStreams, context_.load.streams);
+  const std::size_t free =
+      kHttp2MaxStreams - std::min(kHttp2MaxStreams, context_.load.streams.total());
   if (live < std::clamp(2 * free, kHttp2ReservedStreams, 2 * kHttp2MaxStreamsPerConnection)) {
     return true;
   }
@@ -254,7 +255,8 @@ bool Http2Session::AdmitStream() {
 
 std::shared_ptr<memory::Account> Http2Session::AccountForStream() {
   const std::size_t bytes = Http2Stream::MemoryFor(block_.size());
-  const memory::Claim claim{memory::Purpose::kRequest, bytes, bytes * context_.load.streams};
+  const memory::Claim claim{memory::Purpose::kRequest, bytes,
+                            bytes * context_.load.streams.total()};
   if (context_.account->Ask(claim)) return context_.account;
   HttpRequest request;
   block_.Describe(request);

@@ -160,7 +160,7 @@ class Http2Stream : public std::enable_shared_from_this<Http2Stream> {
   HttpRequest request_;
   const std::shared_ptr<std::size_t> live_streams_;
   const ScopedCount in_connection_;
-  const ScopedCount in_port_;
+  const BasicScopedCount<gateway::PortCount> in_port_;
   std::size_t held_bytes_ = 0;
   memory::Charge memory_;
   bool scheduled_ = false;

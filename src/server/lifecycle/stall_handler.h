@@ -19,7 +19,6 @@ class Service;
 struct Metrics;
 
 inline constexpr const char* kLoopThread = "loop";
-inline constexpr const char* kEtcdThread = "etcd";
 
 // Event loop thread only. Its dependencies must outlive it.
 class StallHandler {

@@ -37,7 +37,7 @@ void AddEtcdCalls(Families& all, const etcd_api::CallCounters& counters) {
 
 }  // namespace
 
-void AddHttp(Families& all, const HttpLoad& http) {
+void AddHttp(Families& all, const PortMetrics& http) {
   Gauge(all, "quorate_http_connections", "Number of open HTTP connections, including event streams",
         AsDouble(http.connections));
   Gauge(all, "quorate_http_requests_in_flight", "HTTP requests in flight, without event streams",

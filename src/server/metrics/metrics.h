@@ -48,9 +48,21 @@ enum class SpanOutcome : std::uint8_t {
 inline constexpr std::size_t kSpanOutcomes = 4;
 using SpanCounts = std::array<std::uint64_t, kSpanOutcomes>;
 
+// The sum of the HttpLoads of a port's threads.
+struct PortMetrics {
+  std::size_t max_streams = 0;
+  std::size_t connections = 0;
+  std::size_t requests = 0;
+  std::size_t streams = 0;
+  std::size_t body_bytes = 0;
+  std::size_t event_bytes = 0;
+  std::array<std::uint64_t, HttpLoad::kLimitNames.size()> rejections{};
+  std::uint64_t stalled_streams = 0;
+};
+
 struct EtcdMetrics {
   std::size_t max_connections = 0;  // 0: the port is off
-  HttpLoad load{};
+  PortMetrics load{};
   etcd_api::CallCounters calls{};
 };
 
@@ -144,7 +156,7 @@ struct Metrics {
   bool out_of_inodes = false;     // DiskSpaceMonitor::out_of_inodes()
   bool database_rebuilt = false;  // by this process
   ThreadDelays threads;           // copied from the watchdog
-  HttpLoad http{};                // copied from the HTTP thread
+  PortMetrics http{};             // copied from the port's threads
   EtcdMetrics etcd{};             // copied from the thread of the etcd port
 
   void CountRejection(const wire::Error& error) {

@@ -115,8 +115,7 @@ wire::NodeStatus Monitor::Status() const {
   return status;
 }
 
-std::string Monitor::MetricsPage(const HttpLoad& http) {
-  deps_.metrics.http = http;
+std::string Monitor::MetricsPage() {
   deps_.service.request_log().CollectGatewayCalls();
   PeerQueues queues;
   for (const raft::Member& member : deps_.replica.core().configuration().members) {

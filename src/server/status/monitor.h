@@ -66,7 +66,7 @@ class Monitor {
 
   wire::NodeStatus Status() const;
   // Updates the gauges and returns all metrics in the Prometheus text format.
-  std::string MetricsPage(const HttpLoad& http);
+  std::string MetricsPage();
   // The page of the etcd port, which uses etcd's names.
   std::string EtcdMetricsPage() const;
   // Returns the JSON document with this HTTP path, or nullopt if there is none. The leading slash

@@ -384,7 +384,7 @@ TEST_F(Http2, LimitsHeaders) {
 }
 
 TEST_F(Http2, AFullPortKeepsAFewStreamsForEachConnection) {
-  const ScopedCount others(load_.streams, kHttp2MaxStreams);
+  const BasicScopedCount others(load_.streams, kHttp2MaxStreams);
   // Resetting a stream does not free its place while the handler still works on it.
   for (std::size_t id = 1; id <= 2 * kHttp2ReservedStreams + 1; id += 2) {
     Feed(Headers(id));
@@ -403,7 +403,7 @@ TEST_F(Http2, ManyImmediateResetsStartNoCallAndKeepTheConnection) {
   Feed(frames);
   EXPECT_TRUE(calls_.empty());
   EXPECT_FALSE(goaway_);
-  EXPECT_EQ(load_.streams, 0U);
+  EXPECT_EQ(load_.streams.total(), 0U);
 }
 
 TEST_F(Http2, DrainingEndsStreamsAndWaitsForOtherCalls) {

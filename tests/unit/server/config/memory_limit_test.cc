@@ -1,4 +1,4 @@
-// The memory limit in the layouts of cgroup v1 and v2.
+// The limits on memory and CPU time in the layouts of cgroup v1 and v2.
 #include "src/server/config/memory_limit.h"
 
 #include <gtest/gtest.h>
@@ -14,7 +14,7 @@ namespace fs = std::filesystem;
 class GroupLimits : public testing::Test {
  protected:
   void TearDown() override { fs::remove_all(root_); }
-  void Write(const std::string& file, std::uint64_t limit) const {
+  void Write(const std::string& file, const auto& limit) const {
     fs::create_directories((root_ / file).parent_path());
     std::ofstream(root_ / file) << limit << "\n";
   }
@@ -51,6 +51,20 @@ TEST_F(GroupLimits, AContainerSeesOnlyItsSubtree) {
   EXPECT_EQ(GroupMemoryLimit(root_, "4:memory:/docker/c/service\n"), 1000U);
   Write("memory.max", 500);
   EXPECT_EQ(GroupMemoryLimit(root_, "0::/../..\n"), 500U);
+}
+
+TEST_F(GroupLimits, TheCpuQuotaIsRoundedUpToWholeCores) {
+  Write("slice/service/cpu.max", "max 100000");
+  EXPECT_EQ(GroupCpuLimit(root_, "0::/slice/service\n"), UINT64_MAX);
+  Write("slice/cpu.max", "250000 100000");
+  EXPECT_EQ(GroupCpuLimit(root_, "0::/slice/service\n"), 3U);
+
+  const std::string membership = "5:cpuset:/\n3:cpu,cpuacct:/service\n";
+  Write("cpu,cpuacct/service/cpu.cfs_period_us", 50'000);
+  Write("cpu,cpuacct/service/cpu.cfs_quota_us", -1);
+  EXPECT_EQ(GroupCpuLimit(root_, membership), UINT64_MAX);
+  Write("cpu,cpuacct/service/cpu.cfs_quota_us", 10'000);
+  EXPECT_EQ(GroupCpuLimit(root_, membership), 1U);
 }
 
 }  // namespace
