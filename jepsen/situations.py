@@ -151,6 +151,7 @@ AREAS = {
         "key-expired": "an expired key",
         "deadline-outdated": "a due deadline of a key that was rewritten since",
         "lease-expired": "an expired lease",
+        "renewal-held-at-handover": "a leader transfer or a shutdown while lease renewals wait to share an append",
         "expiry-deferred": "an expiry that waits for a repair, because it would read damaged data",
         "cluster-clock-inherited": "a new leader that continues the cluster clock",
         "cluster-clock-gap": "a pause or clock jump that the cluster clock must skip",

@@ -60,8 +60,9 @@ void KeepLease(const Exchange& exchange) {
   }
   if (const auto id = LeaseIdOrReject(exchange, exchange.key)) {
     // A keep-alive may be repeated, so it needs no session.
-    exchange.client().AsyncRenewLease(*id, exchange.options<WriteOptions>(),
-                                      LeaseChangeHandler(exchange));
+    auto options = exchange.options<WriteOptions>();
+    options.caller = exchange.request.usage->renewals.ObserveAsGateway(*id, options.caller);
+    exchange.client().AsyncRenewLease(*id, options, LeaseChangeHandler(exchange));
   }
 }
 

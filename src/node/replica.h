@@ -123,8 +123,14 @@ class Replica final : private Applier::Listener,
     bool adds = true;    // to the database; else it is taken up however large that is
     bool accepted_when_frozen = false;  // it also bypasses the limit on the write backlog
     bool may_overtake = false;          // it bypasses the WriteThrottle, as expiry does
+    // A stamped write may be held until this time, to share an append. It is stamped when the wait
+    // ends. Any write that is not held ends the wait, so writes keep their order.
+    std::optional<raft::Time> hold_until{};
   };
   void Write(std::string_view command, WriteKind kind, std::uint64_t ticket);
+  std::size_t held_writes() const { return held_.all().size(); }
+  // Ends the wait of all held writes.
+  void ReleaseHeldWrites();
   // Proposes a Verify command of the whole state, if this node leads. Nobody is answered.
   void ProposeVerification();
   // Decides about a read what can be decided at once: true, and read.decision says how. False: give
@@ -218,6 +224,8 @@ class Replica final : private Applier::Listener,
   void OnDatabaseRepaired() override { repair_.OnReplaced(); }
   void OnRetentionJobDone() override { MaybeFinishShutdown(); }
 
+  bool MayHoldWrites(raft::Time now) const;
+  void ProposeHeldWrites();
   void CarryOut(raft::Ready ready);
   void Fetch(const raft::FetchRequest& request);
   bool MayApply() const;
@@ -249,6 +257,9 @@ class Replica final : private Applier::Listener,
   DatabaseRepair repair_;
   LogRetention retention_;
   LogWriter log_writer_;
+
+  Proposals held_;                             // see WriteKind::hold_until
+  raft::Time release_at_ = raft::Time::max();  // the maximum exactly while held_ is empty
 
   bool removed_ = false;
   bool shutting_down_ = false;

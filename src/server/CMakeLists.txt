@@ -74,7 +74,8 @@ quorate_library(quorate_server
   reads/scan_page_reader.cc rpc/reply_memory.cc rpc/request_memory.cc rpc/request_tracker.cc rpc/responder.cc
   scheduler/heavy_senders.cc scheduler/range_timer.cc scheduler/write_demand.cc scheduler/write_pacer.cc
   scheduler/write_scheduler.cc
-  writes/held_renewals.cc writes/result_gate.cc writes/shared_senders.cc writes/write_proposer.cc
+  writes/held_renewals.cc writes/renewal_batcher.cc writes/result_gate.cc writes/scheduled_renewals.cc
+  writes/shared_senders.cc writes/write_proposer.cc
   service/history_handler.cc service/lease_handler.cc
   service/access_handler.cc service/get_handler.cc service/hello_handler.cc service/leader_transfer_handler.cc
   service/members_handler.cc service/multi_get_handler.cc service/observe_handler.cc service/scan_handler.cc

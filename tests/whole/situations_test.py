@@ -130,7 +130,7 @@ class Coverage(SimulationTest):
         self.assertFalse(sorted(unreached(counts)), "no test reached these situations")
 
     def test_no_counter_stays_at_zero(self):
-        scripts = ["aged_read", "damaged_deadline", "unflushed_permissions"]
+        scripts = ["aged_read", "damaged_deadline", "held_renewals", "unflushed_permissions"]
         self.assert_all_reached(scripts, PARTITION_TESTS, SIMULATOR_TESTS, ROUNDS)
 
     def test_a_set_without_faults_fails(self):

@@ -7,6 +7,7 @@
 #include <memory>
 #include <string>
 
+#include "src/gateway/message/renewal_pattern.h"
 #include "src/memory/account.h"
 
 namespace quorate {
@@ -27,6 +28,7 @@ struct ConnectionUsage {
   std::size_t unsent_bytes = 0;                   // of all HTTP/2 streams
   std::chrono::steady_clock::time_point read_at;  // when an HTTP/1.x client last took output
   std::size_t keep_alives = 0;                    // of etcd leases, in flight
+  RenewalPattern renewals;
 };
 
 // The connection that a call came from.

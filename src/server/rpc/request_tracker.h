@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -46,6 +47,7 @@ struct ScheduledWrite {
   bool at_gate = false;                        // the NoticeGate holds it
   raft::Index notice = 0;                      // wire::Command::notice
   bool keep_alive = false;                     // IsKeepAlive()
+  std::optional<raft::Time> hold_until;        // set by the RenewalBatcher, for the first attempt
   bool grants_lease = false;
   bool paused = false;     // its turn has come, but its client had unread replies or no room
   int stalled_rounds = 0;  // the rounds of expiry that found it waiting for its own client
