@@ -13,8 +13,9 @@ import unittest
 from unittest import mock
 
 import wire
-from cluster import BIN, Cluster, tls_flags, wait_until
+from cluster import BIN, tls_flags, wait_until
 from etcd_client import GrpcClient, GrpcError, b64
+from support import Cluster
 
 ISOLATE = ["unshare", "--map-root-user", "--net"]
 ISOLATED = "EXPOSURE_TEST_IS_ISOLATED"
