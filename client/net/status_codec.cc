@@ -76,6 +76,24 @@ HistoryStatus DecodeHistoryStatus(const wire::HistoryStatus& from) {
           .removed_below = from.removed_below()};
 }
 
+Certificate DecodeCertificate(const wire::Certificate& from) {
+  using std::chrono::microseconds;
+  Certificate out{.node = from.node_id(),
+                  .term = from.node_term(),
+                  .applied_index = from.applied_index(),
+                  .entry_term = from.entry_term(),
+                  .incarnation = from.incarnation(),
+                  .age = std::nullopt,
+                  .lag = from.lag(),
+                  .basis = static_cast<Basis>(from.basis()),
+                  .fresh_index = from.fresh_index(),
+                  .waited = microseconds(from.waited_us()),
+                  .via_leader = from.via_leader(),
+                  .keys_current = from.keys_current()};
+  if (from.has_age_us()) out.age = microseconds(from.age_us());
+  return out;
+}
+
 NodeStatus DecodeNodeStatus(const wire::NodeStatus& from) {
   using std::chrono::microseconds;
   using std::chrono::milliseconds;

@@ -175,8 +175,8 @@ void WriteKey(const Exchange& exchange, Change::Kind kind) {
 }  // namespace
 
 void GetKey(const Exchange& exchange) {
-  exchange.client().AsyncGet(
-      exchange.key, exchange.read_options(),
+  exchange.reads->AsyncGet(
+      *exchange.user_client, exchange.client(), exchange.key, exchange.read_options(),
       [respond = exchange.respond, preconditions = exchange.preconditions](Result<GetReply> got) {
         if (!got) return respond(gateway::ErrorReply(got.error()));
         HttpReply reply{.content_type = "application/octet-stream"};

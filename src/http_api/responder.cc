@@ -30,12 +30,7 @@ Responder Responder::Through(HttpReplyCallback next) const {
 
 ReadReply Responder::Certify(const ReadReply& read) const {
   const gateway::ReadConfirmer::Proof& confirmed = request_->permit().confirmed();
-  if (confirmed == nullptr) return read;
-  ReadReply proof = *confirmed;
-  proof.certificate.term = read.certificate.term;
-  proof.certificate.applied_index = read.certificate.applied_index;
-  proof.certificate.entry_term = read.certificate.entry_term;
-  return proof;
+  return confirmed != nullptr ? gateway::Certify(*confirmed, read) : read;
 }
 
 void Responder::AddReadHeaders(HttpReply& reply, const ReadReply& read) const {

@@ -24,6 +24,8 @@ constexpr std::size_t kLaterPageBytes = 1 << 20;
 // Escapes can make the lines six times as large as their page. Without room for them, the scan
 // keeps the page, and formats it again for each slice of this size.
 constexpr std::size_t kSliceBytes = 256 << 10;
+// A scan with at most this limit probably fits a page that this thread can read itself.
+constexpr std::uint64_t kMaxShortScanKeys = 500;
 
 Error ScanOverloaded(std::string detail) {
   return internal::MakeError(ErrorCode::kOverloaded, ErrorClass::kNotExecuted, std::move(detail));
@@ -50,6 +52,8 @@ class Scan : public std::enable_shared_from_this<Scan> {
  public:
   explicit Scan(const Exchange& exchange)
       : respond_(exchange.respond),
+        user_(exchange.user_client),
+        reads_(*exchange.reads),
         loop_(exchange.user_client->loop()),
         scanners_(exchange.user_client->scanners),
         scanner_(scanners_->Acquire()),
@@ -66,11 +70,13 @@ class Scan : public std::enable_shared_from_this<Scan> {
     ReleaseScanner();
   }
 
-  void ReadFirstPage();
+  void Start();
 
  private:
   using Clock = AdmittedRequest::Clock;
 
+  void ReadHere(const gateway::LocalReads::Proof& confirmed);
+  void ReadFirstPage();
   void OnFirstPage(Result<ScanPage> page);
   void AwaitPlace();
   void RepeatWithMemory(std::size_t bytes);
@@ -89,6 +95,8 @@ class Scan : public std::enable_shared_from_this<Scan> {
 
   const Responder respond_;
   AdmittedRequest& request_ = respond_.request();
+  const std::shared_ptr<gateway::UserClient> user_;
+  gateway::LocalReads& reads_;
   boost::asio::io_context& loop_;
   const std::shared_ptr<gateway::ScannerPool> scanners_;
   std::shared_ptr<gateway::Scanner> scanner_;  // null after an eviction
@@ -106,6 +114,24 @@ class Scan : public std::enable_shared_from_this<Scan> {
 };
 
 // The first page. Nothing has been sent yet, so the scan can still start again.
+
+void Scan::Start() {
+  const ScanOptions& scan = progress_->options();
+  if (scan.limit == 0 || scan.limit > kMaxShortScanKeys || !scan.separator.empty()) {
+    return ReadFirstPage();
+  }
+  if (!scan.level.strong()) return ReadHere(nullptr);
+  const ReadOptions read{.level = scan.level,
+                         .timeout = request_.TimeLeft(),
+                         .node = scan.node,
+                         .traceparent = scan.traceparent};
+  reads_.Confirm(*user_, read, std::bind_front(&Scan::ReadHere, shared_from_this()));
+}
+
+void Scan::ReadHere(const gateway::LocalReads::Proof& confirmed) {
+  auto page = reads_.TryScan(*user_, progress_->range(), progress_->options(), confirmed);
+  page ? OnFirstPage(*std::move(page)) : ReadFirstPage();
+}
 
 void Scan::ReadFirstPage() {
   ScanOptions options = progress_->options();
@@ -253,7 +279,7 @@ void Scan::ReleaseScanner() {
 }  // namespace
 
 void StreamRange(const Exchange& exchange) {
-  std::make_shared<Scan>(exchange)->ReadFirstPage();
+  std::make_shared<Scan>(exchange)->Start();
 }
 
 }  // namespace quorate::http_api

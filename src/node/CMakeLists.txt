@@ -5,7 +5,7 @@ quorate_library(quorate_node
   data_dir/boot_history.cc data_dir/data_dir.cc data_dir/disk_space_monitor.cc data_dir/rollback_detector.cc
   expiry/damage_guard.cc expiry/expiry_driver.cc expiry/expiry_plan.cc expiry/session_keeper.cc
   log/log_retention.cc log/log_writer.cc
-  read/freshness.cc read/local_read.cc read/read_path.cc
+  read/freshness.cc read/local_read.cc read/read_facts.cc read/read_path.cc
   recovery/force_new_cluster.cc recovery/recover.cc recovery/repair.cc recovery/restore.cc
   repair/apply_stop.cc repair/database_repair.cc repair/rebuilder.cc
   snapshot/snapshot.cc snapshot/snapshot_conflict.cc snapshot/snapshot_installer.cc snapshot/snapshot_receiver.cc

@@ -70,6 +70,7 @@ quorate_library(quorate_server
   protocol/stages.cc protocol/command_traits.cc protocol/command_validation.cc protocol/known_fields.cc
   protocol/database_growth.cc protocol/leader_validation.cc protocol/part_limits.cc protocol/write_errors.cc
   global/attached_keys.cc global/conflict_index.cc global/footprint.cc global/notice_gate.cc
+  reads/direct_read_feeder.cc reads/direct_reader.cc reads/direct_reads.cc reads/key_lookup.cc reads/short_page_reader.cc
   reads/kept_views.cc reads/past_reads.cc reads/read_executor.cc reads/read_scheduler.cc reads/record_lookup.cc
   reads/scan_page_reader.cc rpc/reply_memory.cc rpc/request_memory.cc rpc/request_tracker.cc rpc/responder.cc
   scheduler/heavy_senders.cc scheduler/range_timer.cc scheduler/write_demand.cc scheduler/write_pacer.cc

@@ -45,6 +45,7 @@
 #include "src/server/peer/etcd_urls.h"
 #include "src/server/peer/peer_transport.h"
 #include "src/server/peer_dispatcher.h"
+#include "src/server/reads/direct_reads.h"
 #include "src/server/service/service.h"
 #include "src/server/startup/first_index.h"
 #include "src/server/startup/listeners.h"
@@ -136,6 +137,7 @@ class Server final : private Host {
   const memory::Pools pools_;
   const std::size_t gateway_threads_;  // of each port
   gateway::CallInbox call_inbox_;      // outlives the calls of both gateways
+  DirectReads direct_reads_;           // likewise
   Loop loop_;
   SignalHandler signals_{loop_.io(), log_};
   StartupProgress progress_;

@@ -164,7 +164,7 @@ void ReadOnlyTxn::Start() {
   if (keys.empty()) return FindState();
   if (kind_ != LevelKind::kStrong) return ReadFirstKeys(keys, nullptr);
   exchange_->reads->Confirm(
-      *exchange_->user, exchange_->Timeout(),
+      *exchange_->user, LocalReadOptions(*exchange_, level_),
       std::bind_front(&ReadOnlyTxn::ReadFirstKeys, shared_from_this(), std::move(keys)));
 }
 

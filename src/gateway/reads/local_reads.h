@@ -8,6 +8,7 @@
 
 #include "quorate/client.h"
 #include "src/gateway/reads/node_reader.h"
+#include "src/gateway/reads/prompt_confirmer.h"
 #include "src/gateway/sharing/read_confirmer.h"
 
 namespace quorate::gateway {
@@ -23,7 +24,7 @@ class LocalReads {
   using Done = std::function<void(Result<Reply>)>;
 
   // Without `readers`, every read uses the client library.
-  LocalReads(NodeReaders* readers, std::shared_ptr<ReadConfirmer> confirmer);
+  LocalReads(NodeReaders* readers, const std::shared_ptr<ReadConfirmer>& confirmer);
 
   // These two replace the calls of `client`, which belongs to `user`. Strong reads share a
   // confirmation. `done` may be called immediately.
@@ -36,7 +37,7 @@ class LocalReads {
 
   // Calls `done` with a shared confirmation that starts after this call, or with null if the read
   // must use the client library. It may do that immediately.
-  void Confirm(UserClient& user, std::chrono::milliseconds timeout, ReadConfirmer::Done done);
+  void Confirm(UserClient& user, const ReadOptions& options, ReadConfirmer::Done done);
   // These return nullopt if the read must use the client library, which also reports all errors. A
   // strong level needs `confirmed`. For several reads of one state, use AsOf() after the first.
   // Each does a bounded amount of work, so a caller that makes many must yield in between.
@@ -48,8 +49,18 @@ class LocalReads {
                                             const Proof& confirmed = nullptr);
 
  private:
+  using Clock = ReadConfirmer::Clock;
+
+  // Asks the node who the user is, unless that is known for the current users and roles.
+  void RenewIdentity(UserClient& user);
+  template <typename Read>
+  auto Try(UserClient& user, const Proof& confirmed, const Read& read);
+  template <typename Reply, typename ReadHere, typename AskLibrary>
+  void ConfirmAndRead(UserClient& user, const ReadOptions& options, ReadHere read_here,
+                      AskLibrary ask_library, Done<Reply> done);
+
   const std::unique_ptr<NodeReader> reader_;  // may be null
-  const std::shared_ptr<ReadConfirmer> confirmer_;
+  const std::shared_ptr<PromptConfirmer> confirmer_;
 };
 
 }  // namespace quorate::gateway

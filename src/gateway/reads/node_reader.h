@@ -1,7 +1,8 @@
 // src/gateway/reads lets a gateway thread read its own node's state, without a native request.
 //
-//   node_reader.h   this file: what the node offers (src/server/reads implements it)
-//   local_reads.h   what the ports call: confirms, reads here, or else uses the client library
+//   node_reader.h        this file: what the node offers (src/server/reads implements it)
+//   local_reads.h        what the ports call: confirms, reads here, or else uses the client library
+//   prompt_confirmer.h   the confirmations that strong reads share
 #pragma once
 
 #include <chrono>
@@ -44,15 +45,20 @@ class NodeReader {
  public:
   virtual ~NodeReader() = default;
 
-  // The revision of the current users and roles. An identity with another one is outdated.
-  virtual std::uint64_t AccessRevision() = 0;
-  // How long a strong read should wait for a confirmation at this node before it asks the leader.
-  // Zero if this node lags or cannot serve this user.
-  virtual std::chrono::microseconds ConfirmationPatience(const ReadIdentity& identity) = 0;
+  struct Access {
+    std::uint64_t node = 0;
+    std::uint64_t revision = 0;  // of the users and roles. An identity with another one is outdated
+  };
+  // Returns nullopt while the node serves no reads in this way.
+  virtual std::optional<Access> CurrentAccess() = 0;
+  // Whether a strong read should wait for a shared confirmation at this node. It should not if it
+  // cannot be served here afterwards, or if the leader would answer it sooner.
+  virtual bool MayConfirm(const ReadIdentity& identity, const ReadOptions& options) = 0;
 
   virtual std::optional<GetReply> Get(const ReadContext& context, std::string_view key,
                                       const ReadOptions& options) = 0;
-  // Reads one page as with ScanOptions::single_page. The page may be shorter than requested.
+  // With ScanOptions::single_page, the page may be shorter than requested. Otherwise it must hold
+  // the whole range.
   virtual std::optional<ScanPage> Scan(const ReadContext& context, const Range& range,
                                        const ScanOptions& options) = 0;
   virtual std::optional<HistoryPage> ReadHistory(const ReadContext& context,

@@ -56,4 +56,14 @@ void ReadConfirmer::Read() {
                             });
 }
 
+ReadReply Certify(const ReadReply& confirmed, const ReadReply& read) {
+  ReadReply proof = confirmed;
+  proof.certificate.node = read.certificate.node;
+  proof.certificate.term = read.certificate.term;
+  proof.certificate.applied_index = read.certificate.applied_index;
+  proof.certificate.entry_term = read.certificate.entry_term;
+  proof.token = proof.position();
+  return proof;
+}
+
 }  // namespace quorate::gateway

@@ -1,4 +1,4 @@
-// Confirms the strong reads that find their lane full.
+// Confirms the strong reads that find their lane full, and those that a port serves itself.
 //
 // A reply may have any size, so a lane runs only a few reads at once. If each kept its place while
 // it waits for a quorum, a burst would take many round trips. Such reads therefore share one strong
@@ -33,6 +33,7 @@ class ReadConfirmer : public std::enable_shared_from_this<ReadConfirmer> {
   // Calls `done` with a strong read that starts after this call. It gets null at once if a failure
   // is likely, or would leave the read no time before `expires`.
   void Confirm(Clock::time_point expires, Done done);
+  boost::asio::io_context& loop() const { return loop_; }
 
  private:
   void FindNode();
@@ -45,5 +46,9 @@ class ReadConfirmer : public std::enable_shared_from_this<ReadConfirmer> {
   Clock::time_point paused_until_{};
   std::vector<Done> next_;  // their read has not started
 };
+
+// For a read that included the position of `confirmed`. It has that freshness, and its own
+// position.
+ReadReply Certify(const ReadReply& confirmed, const ReadReply& read);
 
 }  // namespace quorate::gateway

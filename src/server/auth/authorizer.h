@@ -33,6 +33,7 @@ class Authorizer {
   // Whether the applied permissions of this user may be outdated: the log holds a change to them,
   // or the node has not received the cluster's state yet. Outdated permissions must not be used.
   bool IsStale(std::string_view user) const;
+  bool IsAnyStale() const { return !pending_.empty() || LacksState(); }
   // The retryable error for a client whose permissions this node cannot establish.
   wire::Error StalePermissionsError() const;
   // Whether users may exist when a command that enters the log now is executed.
@@ -62,6 +63,9 @@ class Authorizer {
   // Succeeds if the client's user may hold one more watch.
   Validation<wire::Error> ValidateWatchQuota(Client& client);
 
+  // Whether the user exists and has no rate limit, so that its reads need not be counted. Any
+  // thread.
+  static bool IsUnmeteredUser(const storage::AccessPolicy& access, std::string_view user);
   // Whether the password with which the client authenticated has since been changed or removed.
   static bool HasOutdatedPassword(const Client& client, const storage::AccessPolicy& access);
   static wire::Error DeniedError(const Request& request, const storage::AccessPolicy& access);

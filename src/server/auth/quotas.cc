@@ -42,7 +42,7 @@ Validation<wire::Error> Quotas::AdmitRequest(const wire::User& user, std::size_t
                                              raft::Time now) {
   const double requests = user.requests_per_second();
   const auto byte_rate = static_cast<double>(user.bytes_per_second());
-  if (requests == 0 && byte_rate == 0) return {};
+  if (!HasRateLimit(user)) return {};
   Usage& usage = Refill(user, now);
   if (requests != 0 && usage.requests < 1) {
     return tl::make_unexpected(

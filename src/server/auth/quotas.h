@@ -17,6 +17,10 @@ namespace quorate::server {
 // For the event loop's thread. Each error is OVERLOADED, and names the exceeded limit.
 class Quotas {
  public:
+  static bool HasRateLimit(const wire::User& user) {
+    return user.requests_per_second() != 0 || user.bytes_per_second() != 0;
+  }
+
   // Counts a request. A request of 0 bytes is exempt from the byte limit.
   Validation<wire::Error> AdmitRequest(const wire::User& user, std::size_t bytes, raft::Time now);
   // Counts bytes that a write turned out to touch. They delay the user by at most one second, so a

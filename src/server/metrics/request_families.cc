@@ -153,6 +153,10 @@ void AddReads(Families& all, const Metrics& metrics) {
              "entries to be applied (waited), after confirmation by the leader or a poll "
              "(confirmed), without meeting the level (served_unmet), or rejected (refused)",
              MetricType::Counter);
+  Counter(
+      all, "quorate_direct_reads_total",
+      "Reads that the HTTP and etcd ports served on their own threads, without a native request",
+      AsDouble(metrics.direct_reads));
   constexpr const char* kPaths[] = {"local", "waited", "confirmed", "served_unmet", "refused"};
   static_assert(std::size(kPaths) == kDecisions);
   for (const Level level : {Level::kStrong, Level::kStrongLocal, Level::kBounded, Level::kSession,

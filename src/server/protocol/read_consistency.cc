@@ -2,6 +2,7 @@
 
 #include <spdlog/fmt/fmt.h>
 
+#include <algorithm>
 #include <cstdlib>
 #include <string>
 #include <utility>
@@ -285,19 +286,26 @@ LevelKind KindOf(const wire::Freshness& freshness) {
   return freshness.local() ? LevelKind::kStrongLocal : LevelKind::kStrong;
 }
 
-void FillCertificate(const Replica& replica, const Read& read, const Proof& proof,
-                     raft::Position at, wire::Certificate& out) {
+Certifier CertifierOf(const Replica& replica, const ReadNeed& need) {
   const raft::Raft& core = replica.core();
-  out.set_node_id(core.id());
-  out.set_node_term(core.term());
+  return {.id = core.id(),
+          .term = core.term(),
+          .incarnation = core.incarnation(),
+          .as_of_term = need.exact ? core.log().TermAt(need.min_index) : std::nullopt};
+}
+
+void FillCertificate(const Certifier& node, const Read& read, const Proof& proof, raft::Position at,
+                     wire::Certificate& out) {
+  out.set_node_id(node.id);
+  out.set_node_term(node.term);
   out.set_applied_index(at.index);
   out.set_entry_term(at.term);
-  out.set_incarnation(core.incarnation());
+  out.set_incarnation(node.incarnation);
   out.set_waited_us(Micros(read.waited_apply + read.waited_confirm));
   if (read.need.exact) {
     // Once the log has been compacted, only the token knows the entry's term.
     out.set_applied_index(read.need.min_index);
-    out.set_entry_term(core.log().TermAt(read.need.min_index).value_or(read.need.min_term));
+    out.set_entry_term(node.as_of_term.value_or(read.need.min_term));
     out.set_basis(wire::AS_OF);
     out.set_fresh_index(at.index);
     return;
@@ -309,6 +317,10 @@ void FillCertificate(const Replica& replica, const Read& read, const Proof& proo
   out.set_fresh_index(proof.fresh_index);
   out.set_lag(proof.lag);
   out.set_via_leader(proof.via_leader);
+}
+
+std::uint64_t RemainingTtlAt(std::uint64_t deadline_us, std::uint64_t cluster_clock_us) {
+  return std::max(deadline_us, cluster_clock_us + wire::kMinKeyTtlUs) - cluster_clock_us;
 }
 
 void FillExplanation(const Replica& replica, const Read& read, wire::Explanation& out) {

@@ -27,6 +27,15 @@ Validation<wire::Error> ValidatePastRead(const storage::HistoryStatus& history, 
       BelowFloor{floor, index}));
 }
 
+// The status and the position are read separately. A client acts on a status that makes the
+// position unreadable, so only a view may report one.
+bool TryReadHistoryStatus(const storage::StateMachine& state, raft::Position& at,
+                          storage::HistoryStatus& history) {
+  at = state.applied();
+  history = state.history();
+  return history.enabled && history.floor <= at.index;
+}
+
 storage::Result<std::shared_ptr<const HistoryView>> ShareHistoryView(
     const std::shared_ptr<const storage::StateMachine>& state) {
   thread_local std::weak_ptr<const HistoryView> latest;

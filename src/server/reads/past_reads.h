@@ -21,6 +21,10 @@ inline storage::RecordHead ReportedHead(storage::RecordHead head, bool covered) 
   return head;
 }
 
+// Reads the current status and its position without a view. Returns false if it takes one.
+bool TryReadHistoryStatus(const storage::StateMachine& state, raft::Position& at,
+                          storage::HistoryStatus& history);
+
 // A view, and the status of the history in that same view.
 struct HistoryView {
   std::shared_ptr<const storage::StateMachine> state;  // keeps the view's files

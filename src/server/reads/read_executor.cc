@@ -377,7 +377,8 @@ wire::ReplyHeader& ReadExecutor::NewCertifiedHeader(const Request& request, cons
                      lookup.at.index >= proof.fresh_index,
                  "a strong read is at least as new as its read index");
   wire::ReplyHeader& header = deps_.responder.NewHeader();
-  server::FillCertificate(deps_.replica, read, proof, lookup.at, *header.mutable_certificate());
+  server::FillCertificate(CertifierOf(deps_.replica, read.need), read, proof, lookup.at,
+                          *header.mutable_certificate());
   if (request.explain) FillExplanation(deps_.replica, read, *header.mutable_explanation());
   deps_.metrics.ObserveRead(request.level, read.decision);
   if (header.certificate().has_age_us()) deps_.metrics.ObserveAge(request.level, proof.age);
@@ -385,8 +386,7 @@ wire::ReplyHeader& ReadExecutor::NewCertifiedHeader(const Request& request, cons
 }
 
 std::uint64_t ReadExecutor::RemainingTtl(std::uint64_t deadline_us) const {
-  const std::uint64_t clock_us = deps_.replica.ClusterClock();
-  return std::max(deadline_us, clock_us + wire::kMinKeyTtlUs) - clock_us;
+  return RemainingTtlAt(deadline_us, deps_.replica.ClusterClock());
 }
 
 void ReadExecutor::Reject(const Request& request, const Read& read) {

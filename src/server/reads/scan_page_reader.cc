@@ -21,15 +21,8 @@ constexpr std::size_t kPageSlackBytes = 64 << 10;
 static_assert(wire::kMaxStoredValueBytes + wire::kMaxKeyBytes + 2 * ScanPageWriter::kItemOverhead +
                   wire::kMaxHeaderBytes <=
               wire::kMaxClientFrameBytes);
-// Limits the work for a page of a past state, in which many keys of the range may be absent, or
-// have a large current value that is read in vain.
-constexpr std::size_t kMaxAbsentPerPage = 2'048;
-constexpr std::size_t kMaxSkippedBytes = 4 << 20;
 // Limits the work for a page that sends only keys or a count.
 constexpr std::size_t kMaxReadBytes = 1 << 20;
-// A job steps over this many deleted keys. Its page then continues in another job, because clients
-// take an empty first page of the current state for an empty range.
-constexpr std::size_t kMaxDeletedPerJob = 16'384;
 // Each group of a listing costs a seek. After this many, other reads get their turn.
 constexpr std::size_t kMaxGroupsPerJob = 128;
 
@@ -52,15 +45,38 @@ bool ContinuesAfter(const Cursor& from, std::string_view passed) {
   return !passed.empty() && (from.end.empty() || from.order.Precedes(passed, from.end));
 }
 
+// The first item is the best guess at the others.
+void ReserveAtFirstItem(const Cursor& from, std::size_t item_bytes, EncodedPage& page) {
+  if (page.count != 0) return;
+  const std::size_t bytes = item_bytes + ScanPageWriter::kItemOverhead;
+  const auto items = std::min<std::uint64_t>(from.max_items, from.remaining);
+  page.items.Reserve(
+      std::min<std::uint64_t>(2 * items * bytes, page.max_bytes + bytes + kPageSlackBytes));
+}
+
+void AddRecord(const Cursor& from, std::string_view key, const storage::RecordHead& head,
+               std::string_view value, EncodedPage& page) {
+  if (page.copy) {
+    page.copied_bytes += key.size() + value.size();
+    return page.copy(key, head, value);
+  }
+  ReserveAtFirstItem(from, key.size() + value.size(), page);
+  page.items.Add(key, head, value);
+}
+
+void AddGroup(const Cursor& from, std::string_view group, EncodedPage& page) {
+  ReserveAtFirstItem(from, group.size(), page);
+  page.items.AddPrefix(group);
+}
+
 // Adds a record or its group, unless the page is full. Returns whether the next record may follow.
 bool AddToPage(const Cursor& from, std::string_view key, const storage::RecordHead& head,
                std::string_view value, EncodedPage& page) {
   const std::string_view group = ListedPrefixOf(from, key);
   const std::string_view sent =
       from.content == Cursor::Content::kRecords && group.empty() ? value : "";
-  const bool fits =
-      page.count == 0 || page.items.bytes() + sent.size() <= wire::kMaxStoredValueBytes;
-  if (page.count == from.max_items || page.items.bytes() >= page.max_bytes ||
+  const bool fits = page.count == 0 || page.bytes() + sent.size() <= wire::kMaxStoredValueBytes;
+  if (page.count == from.max_items || page.bytes() >= page.max_bytes ||
       page.read_bytes >= kMaxReadBytes || !fits) {
     page.next = StartOfItem(from.order, group.empty() ? key : group, !group.empty());
     return false;
@@ -68,13 +84,7 @@ bool AddToPage(const Cursor& from, std::string_view key, const storage::RecordHe
   page.read_bytes += key.size() + value.size();
   page.may_expire = page.may_expire || head.MayExpire();
   if (from.content == Cursor::Content::kRecords || from.content == Cursor::Content::kKeys) {
-    if (page.count == 0) {  // the first record is the best guess at the others
-      const std::size_t bytes = key.size() + sent.size() + ScanPageWriter::kItemOverhead;
-      const auto items = std::min<std::uint64_t>(from.max_items, from.remaining);
-      page.items.Reserve(
-          std::min<std::uint64_t>(2 * items * bytes, page.max_bytes + bytes + kPageSlackBytes));
-    }
-    group.empty() ? page.items.Add(key, head, sent) : page.items.AddPrefix(group);
+    group.empty() ? AddRecord(from, key, head, sent, page) : AddGroup(from, group, page);
   }
   if (++page.count >= from.remaining) return false;
   if (!group.empty()) page.group_end = from.order.EndOf({group, PrefixEnd(group)});
@@ -86,7 +96,8 @@ template <typename ReadFrom>
 storage::Status ReadAcrossGroups(const Cursor& from, std::string start, EncodedPage& page,
                                  ReadWork& work, const ReadFrom& read) {
   const storage::SkipLimit deleted(storage::SkipLimit::kOnlyCount);
-  for (std::size_t n = 0; n < kMaxGroupsPerJob && deleted.skipped() < kMaxDeletedPerJob; ++n) {
+  for (std::size_t n = 0; n < kMaxGroupsPerJob && deleted.skipped() < page.effort.deleted_keys;
+       ++n) {
     QUORATE_RETURN_IF_ERROR(read(from.order.Between(start, from.end)));
     start = std::exchange(page.group_end, std::nullopt).value_or("");
     if (!ContinuesAfter(from, start)) return {};
@@ -100,7 +111,7 @@ storage::Status ReadCurrentPage(const storage::ReadableState& view,
                                 const storage::HistoryStatus& history, const Cursor& from,
                                 storage::KeyOrder::Range range, EncodedPage& page,
                                 storage::Work& work) {
-  const storage::SkipLimit limit(kMaxDeletedPerJob, from.order);
+  const storage::SkipLimit limit(page.effort.deleted_keys, from.order);
   const std::optional<std::string>& stop = limit.stop(storage::Family::kRecords);
   bool open = true;
   const auto visit = [&](std::string_view key, const storage::RecordHead& head,
@@ -127,8 +138,9 @@ std::optional<std::string> PastStopOf(const storage::SkipLimit& limit, storage::
 }
 
 bool AddPastKey(const Cursor& from, const storage::PastKey& past, EncodedPage& page) {
-  if (page.absent == kMaxAbsentPerPage || page.skipped_bytes >= kMaxSkippedBytes) {
-    page.next = StartOfItem(from.order, past.key, /*is_group=*/false);
+  if (page.absent == page.effort.absent_keys || page.skipped_bytes >= page.effort.skipped_bytes) {
+    (page.effort.always_advances ? page.next : page.paused_at) =
+        StartOfItem(from.order, past.key, /*is_group=*/false);
     return false;
   }
   page.skipped_bytes += past.skipped_bytes;
@@ -142,7 +154,7 @@ storage::Status ReadPastPage(const storage::ReadableState& view, const Cursor& f
                              const storage::NextDeletedKey& next_deleted, EncodedPage& page) {
   const storage::KeyOrder order = from.order;
   const bool with_values = from.content == Cursor::Content::kRecords;
-  const storage::SkipLimit limit(kMaxDeletedPerJob, order);
+  const storage::SkipLimit limit(page.effort.deleted_keys, order);
   std::optional<std::string> visited;
   bool open = true;
   const auto add = [&](const storage::PastKey& past) {
@@ -158,6 +170,10 @@ storage::Status ReadPastPage(const storage::ReadableState& view, const Cursor& f
                                                add_if_complete, with_values, next_deleted, order));
   const std::optional<std::string> stop = PastStopOf(limit, order);
   if (!stop || !open) return {};
+  if (!page.effort.always_advances) {
+    page.paused_at = order.Before(*stop);
+    return {};
+  }
   // One key may have more removed rows than the limit, and would then stop every job. An ascending
   // read of that key alone starts above them.
   if (!visited || order.Precedes(*visited, *stop)) {

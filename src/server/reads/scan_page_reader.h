@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,11 +17,31 @@
 
 namespace quorate::server {
 
+// Limits the work that adds nothing to a page.
+struct PageEffort {
+  // In a past state, many keys of the range may be absent, or have a large current value that is
+  // read in vain.
+  std::size_t absent_keys = 2'048;
+  std::size_t skipped_bytes = 4 << 20;
+  // A job steps over this many deleted keys. Its page then continues in another job, because
+  // clients take an empty first page of the current state for an empty range.
+  std::size_t deleted_keys = 16'384;
+  // Otherwise a read that reaches a limit only sets `paused_at`, and must not be continued.
+  bool always_advances = true;
+};
+
 struct EncodedPage {
+  std::size_t bytes() const { return items.bytes() + copied_bytes; }
+
   // A page may exceed this by one record, and must still fit into a frame. A client
   // disconnects on an oversized frame, so its scan could never get past that point.
   std::size_t max_bytes = 512 << 10;
+  PageEffort effort;
   ScanPageWriter items;
+  // If set, it receives the records instead of `items`. The scan must have no separator.
+  std::function<void(std::string_view key, const storage::RecordHead&, std::string_view value)>
+      copy;
+  std::size_t copied_bytes = 0;
   std::uint64_t count = 0;
   std::size_t read_bytes = 0;       // of keys and values, sent or not
   std::optional<std::string> next;  // the bound at which the next page starts

@@ -53,13 +53,8 @@ class VersionsLookup final : public Lookup {
   }
   std::size_t DiskCost() const override { return key_.empty() ? 1 : 1 + max_versions_ / 8; }
 
-  // The status and the position are read separately. A client acts on a status that makes the
-  // position unreadable, so only a view may report one.
   bool ReadMemory(const storage::StateMachine& state) override {
-    if (!key_.empty()) return false;
-    at = state.applied();
-    history_ = state.history();
-    return history_.enabled && history_.floor <= at.index;
+    return key_.empty() && TryReadHistoryStatus(state, at, history_);
   }
 
   void ReadDisk(const std::shared_ptr<const storage::StateMachine>& state) override {

@@ -14,6 +14,7 @@
 #include "src/server/clients/connection_log.h"
 #include "src/server/clients/memory_reclaimer.h"
 #include "src/server/protocol/errors.h"
+#include "src/server/reads/direct_read_feeder.h"
 #include "src/server/rpc/request_memory.h"
 #include "src/server/service/client_handshake.h"
 #include "src/server/service/components.h"
@@ -97,6 +98,11 @@ storage::Status Service::Start(std::unique_ptr<Listener> listener,
   return acceptor_->Start(std::move(listener), std::move(pipes));
 }
 
+void Service::Feed(DirectReads& reads) {
+  feeder_ = std::make_unique<DirectReadFeeder>(DirectReadFeeder::Deps{
+      reads, deps_.loop, deps_.replica, components_->authorizer, components_->log});
+}
+
 void Service::Adopt(const std::shared_ptr<Connection>& connection, const wire::Frame& hello) {
   acceptor_->Adopt(connection, hello);
 }
@@ -128,6 +134,7 @@ void Service::OnRead(const Read& read) {
 
 void Service::OnPass() {
   components_->authorizer.OnPass();
+  if (feeder_) feeder_->OnPass();
   components_->catch_up.OnPass();
   components_->reads.OnPass();
   components_->write.OnPass();
@@ -170,6 +177,7 @@ void Service::Sweep(raft::Time now) {
 // those of a session to the new leader.
 void Service::SetStall(const std::string& reason, raft::Time now) {
   constexpr std::chrono::seconds kMaxWriteAge{1};
+  if (feeder_) feeder_->SetStalled(!reason.empty());
   if (reason.empty()) return components_->reads.SetStallError(std::nullopt);
   const raft::Index applied = deps_.replica.state().applied().index;
   const raft::Index commit = deps_.replica.core().commit();
@@ -190,6 +198,7 @@ void Service::SetStall(const std::string& reason, raft::Time now) {
 }
 
 void Service::StopAccepting() {
+  if (feeder_) feeder_->Stop();
   components_->requests.Stop();
   components_->catch_up.Abort();
   components_->watch.Stop();

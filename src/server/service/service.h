@@ -60,6 +60,8 @@ class ClientHandshake;
 class ClientRegistry;
 class Connection;
 class ConnectionLog;
+class DirectReadFeeder;
+class DirectReads;
 class Listener;
 class Logger;
 class Loop;
@@ -104,6 +106,8 @@ class Service {
 
   storage::Status Start(std::unique_ptr<Listener> listener,
                         std::shared_ptr<tls::PipeListener> pipes);
+  // Lets the gateways read the state on their own threads. `reads` must outlive the service.
+  void Feed(DirectReads& reads);
   // See ClientAcceptor::Adopt().
   void Adopt(const std::shared_ptr<Connection>& connection, const wire::Frame& hello);
 
@@ -162,6 +166,7 @@ class Service {
   const std::unique_ptr<ClientHandshake> handshake_;
   const std::unique_ptr<RequestDispatcher> dispatcher_;
   const std::unique_ptr<ClientAcceptor> acceptor_;
+  std::unique_ptr<DirectReadFeeder> feeder_;  // null before Feed()
 };
 
 }  // namespace quorate::server

@@ -162,13 +162,31 @@ Json ListWithoutRetries(const std::deque<RequestRecord>& records) {
   return list;
 }
 
+// A failed comparison and a result limit are normal and may be frequent, so they are not notable.
+bool IsNotable(const wire::Error& error, bool slow) {
+  return slow || (error.code() != wire::OK && error.code() != wire::COMPARE_FAILED &&
+                  error.cause() != wire::CAUSE_RESULT_LIMIT);
+}
+
+// The gateways run on this node.
+class DirectReadClient final : public Client {
+ public:
+  DirectReadClient() {
+    host = "127.0.0.1";
+    is_new = false;
+  }
+  void Close(const wire::Error& /*why*/) override {}
+};
+
 }  // namespace
 
 RequestLog::RequestLog(const Deps& deps)
     : deps_(deps),
       slow_detectors_(Operations().size()),
       read_index_log_(deps.log, deps.limits, deps.tracer),
-      gateway_calls_(kMaxRecords) {}
+      gateway_calls_(kMaxRecords) {
+  direct_request_.client = std::make_shared<DirectReadClient>();
+}
 
 // Rejected requests are not passed here: they are fast, and would distort the usual latency.
 bool RequestLog::IsSlow(const Request& request, raft::Duration took) {
@@ -187,7 +205,29 @@ Milestones RequestLog::MilestonesOf(const Request& request) const {
 }
 
 void RequestLog::Record(const Request& request, const wire::Error* error, std::size_t reply_bytes) {
-  const raft::Time now = BootTime();
+  RecordAt(BootTime(), request, error, reply_bytes, last_other_);
+}
+
+void RequestLog::RecordDirectRead(const DirectRead& read) {
+  ++deps_.metrics.direct_reads;
+  deps_.metrics.ObserveRead(read.level, read.decision);
+  if (read.age) deps_.metrics.ObserveAge(read.level, *read.age);
+  Request& request = direct_request_;
+  request.client->name = read.client.view();
+  request.type = read.type;
+  request.operation = &OperationOf(read.type);
+  request.level = read.level;
+  request.received = read.received;
+  request.bytes = read.request_bytes;
+  request.request_id = read.request_id.view();
+  request.trace = read.trace;
+  request.key = read.key;
+  request.stages[Stage::kConfirm] = read.confirmation;
+  RecordAt(read.ended, request, /*error=*/nullptr, read.reply_bytes, last_direct_read_);
+}
+
+void RequestLog::RecordAt(raft::Time now, const Request& request, const wire::Error* error,
+                          std::size_t reply_bytes, raft::Time& last_retained) {
   const raft::Duration took = now - request.received;
   const Operation& operation = *request.operation;
   const bool timed_out = error != nullptr && now >= request.deadline;
@@ -222,8 +262,10 @@ void RequestLog::Record(const Request& request, const wire::Error* error, std::s
   const bool first = std::exchange(request.client->is_new, false);
   const bool failed = error != nullptr && error->cause() != wire::CAUSE_RESULT_LIMIT;
   const bool logged = slow || failed || deps_.log.debugging();
-  if (!logged && !first && now - last_other_ < kOthersSpacing) return;
-  RequestRecord record{.at = std::chrono::system_clock::now(),
+  // The threads' direct reads do not arrive in order.
+  const bool spaced = std::chrono::abs(now - last_retained) >= kOthersSpacing;
+  if (!logged && !first && !spaced) return;
+  RequestRecord record{.at = std::chrono::system_clock::now() - (BootTime() - now),
                        .request_id = request.request_id,
                        .trace = trace,
                        .client = request.client->name,
@@ -236,10 +278,14 @@ void RequestLog::Record(const Request& request, const wire::Error* error, std::s
                        .index = request.index,
                        .quorum_by = milestones.quorum_by};
   if (logged) Log(record, request.client->user, now);
-  Retain(std::move(record), slow, first, now);
+  const bool ordinary = !first && !IsNotable(record.error, slow);
+  if (ordinary && !spaced) return;
+  if (ordinary) last_retained = now;
+  Retain(std::move(record), slow, first);
 }
 
 void RequestLog::CollectGatewayCalls() {
+  if (direct_reads_) direct_reads_([this](const DirectRead& read) { RecordDirectRead(read); });
   if (call_inbox_ != nullptr) call_inbox_->Take(reports_);
   if (reports_.empty()) return;
   const auto time_of_day = std::chrono::system_clock::now();
@@ -262,7 +308,7 @@ void RequestLog::RecordGatewayCall(GatewayCall call) {
   const raft::Time now = BootTime();
   RequestRecord record = RecordOf(call);
   Log(record, /*user=*/"", now);
-  Retain(std::move(record), slow, /*first=*/false, now);
+  Retain(std::move(record), slow, /*first=*/false);
 }
 
 void RequestLog::Sample(const Request& request, std::size_t bytes) {
@@ -331,13 +377,8 @@ void RequestLog::Log(const RequestRecord& record, const std::string& user, raft:
   }
 }
 
-// A failed comparison and a result limit are normal and may be frequent, so they are not notable.
-void RequestLog::Retain(RequestRecord record, bool slow, bool first, raft::Time now) {
-  const wire::Code code = record.error.code();
-  const bool notable = slow || (code != wire::OK && code != wire::COMPARE_FAILED &&
-                                record.error.cause() != wire::CAUSE_RESULT_LIMIT);
-  if (!notable && !first && now - last_other_ < kOthersSpacing) return;
-  if (!notable && !first) last_other_ = now;
+void RequestLog::Retain(RequestRecord record, bool slow, bool first) {
+  const bool notable = IsNotable(record.error, slow);
   std::deque<RequestRecord>& records = notable ? notable_ : first ? first_requests_ : others_;
   if (records.size() == kMaxRecords) records.pop_front();
   records.push_back(std::move(record));

@@ -4,6 +4,7 @@
 //   request_log.h     this file: the entry point for every completed request
 //   read_index_log.h  the leader's part in reads that followers serve
 //   gateway_call.h    the waits of calls on the HTTP and etcd ports
+//   direct_read.h     a read that a gateway's thread has served itself
 //   tracer.h          decides which requests are traced (trace_options.h, collector_url.h)
 //   request_spans.h   turns a request into spans
 //   span_queue.h      batches spans, and retries failed exports
@@ -15,8 +16,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <deque>
+#include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "client/proto/wire.pb.h"
@@ -25,6 +29,7 @@
 #include "src/server/metrics/slow_request_detector.h"
 #include "src/server/protocol/request.h"
 #include "src/server/protocol/stages.h"
+#include "src/server/tracing/direct_read.h"
 #include "src/server/tracing/gateway_call.h"
 #include "src/server/tracing/read_index_log.h"
 #include "src/server/util/logger.h"
@@ -70,7 +75,10 @@ class RequestLog {
 
   // `inbox` must outlive the log.
   void SetCallInbox(gateway::CallInbox& inbox) { call_inbox_ = &inbox; }
-  // Records the calls that the gateways have reported since the last time.
+  // `source` passes each direct read since its last call to its argument.
+  using DirectReadSource = std::function<void(const std::function<void(const DirectRead&)>&)>;
+  void SetDirectReadSource(DirectReadSource source) { direct_reads_ = std::move(source); }
+  // Records the calls and direct reads that the gateways have reported since the last time.
   void CollectGatewayCalls();
 
   // Returns the retained requests with this request id or trace id, as JSON. An empty id selects
@@ -93,12 +101,16 @@ class RequestLog {
   LogLimit& rejection_log_limit() { return rejection_log_limit_; }
 
  private:
+  // An ordinary request is retained only if it ended well apart from `last_retained`.
+  void RecordAt(raft::Time now, const Request& request, const wire::Error* error,
+                std::size_t reply_bytes, raft::Time& last_retained);
+  void RecordDirectRead(const DirectRead& read);
   void RecordGatewayCall(GatewayCall call);
   bool IsSlow(const Request& request, raft::Duration took);
   Milestones MilestonesOf(const Request& request) const;
   void Sample(const Request& request, std::size_t bytes);
   void Log(const RequestRecord& record, const std::string& user, raft::Time now);
-  void Retain(RequestRecord record, bool slow, bool first, raft::Time now);
+  void Retain(RequestRecord record, bool slow, bool first);
 
   const Deps deps_;
   std::vector<SlowRequestDetector> slow_detectors_;  // indexed like Operations()
@@ -108,8 +120,11 @@ class RequestLog {
   std::deque<RequestRecord> notable_;  // slow, timed out or rejected, oldest first
   // The first request of each connection, which for a CLI command is usually the only one.
   std::deque<RequestRecord> first_requests_;
-  std::deque<RequestRecord> others_;  // at most one per millisecond
+  std::deque<RequestRecord> others_;  // at most one per millisecond, and one direct read
   raft::Time last_other_{0};
+  raft::Time last_direct_read_{0};
+  DirectReadSource direct_reads_;
+  Request direct_request_;  // reused, with a client that has no connection
   gateway::CallInbox* call_inbox_ = nullptr;
   std::vector<gateway::CallReport> reports_;           // scratch space
   boost::circular_buffer<GatewayCall> gateway_calls_;  // those that are not notable

@@ -3,6 +3,8 @@
 #include <rocksdb/perf_context.h>
 #include <rocksdb/perf_level.h>
 
+#include "storage/state/env/disk_reads.h"
+
 namespace quorate::storage {
 namespace {
 
@@ -31,7 +33,7 @@ LimitedIterator::LimitedIterator(const Engine& engine, Family family, rocksdb::R
   if (rocksdb::GetPerfLevel() < rocksdb::kEnableCount) rocksdb::SetPerfLevel(rocksdb::kEnableCount);
   read.max_skippable_internal_keys = pauses ? kSkipsPerPause : max_skips_;
   // The last user of a compacted table would otherwise delete its file.
-  read.background_purge_on_iterator_cleanup = pauses;
+  read.background_purge_on_iterator_cleanup = pauses || NoWaiting::Current() != nullptr;
   const bool reused = spare != nullptr && spare->TrySetBound(end);
   base_ =
       reused ? std::move(spare) : std::make_unique<TableIterator>(engine, family, read, end, order);

@@ -40,7 +40,13 @@ std::size_t CountKeysBelow(std::span<const Memtable::SortKey> keys, std::string_
 MemtableCursor::MemtableCursor(const Memtable& table, Mutex& mutex, raft::Index at,
                                std::string_view start, KeyOrder order)
     : mutex_(mutex), at_(at), order_(order), batch_keys_(kFirstBatchKeys) {
-  for (std::shared_ptr<const Memtable::Run>& run : table.SortedRuns(mutex)) {
+  const NoWaiting* const no_waiting = NoWaiting::Current();
+  auto runs = no_waiting != nullptr && no_waiting->max_sorted_keys
+                  ? table.TrySortedRuns(mutex, *no_waiting->max_sorted_keys)
+                  : table.SortedRuns(mutex);
+  busy_ = !runs;
+  if (!runs) return;
+  for (std::shared_ptr<const Memtable::Run>& run : *runs) {
     const std::span<const Memtable::SortKey> keys(*run);
     runs_.push_back({std::move(run), keys});
   }
@@ -137,6 +143,7 @@ MergedCursor::MergedCursor(MemtableLayers::Stack stack, const Engine& engine, Fa
   for (const auto& layer : stack_.layers) {
     memtables_.emplace_back((*layer)[family], *stack_.mutex, stack_.at.index, stretch_.start,
                             order);
+    if (memtables_.back().busy()) value_status_ = rocksdb::Status::Busy("a memtable is unsorted");
   }
   rocksdb_.Seek(stretch_.start);
   LoadRocksDbRecord();

@@ -31,6 +31,8 @@ class MemtableCursor {
   MemtableCursor(const Memtable& table, Mutex& mutex, raft::Index at, std::string_view start,
                  KeyOrder order = kAscending);
 
+  // True if NoWaiting::max_sorted_keys has kept it from opening. It is then empty.
+  bool busy() const { return busy_; }
   bool Valid() const { return next_ < batch_.size(); }
   std::string_view key() const { return batch_[next_].text; }
   // Returns nullopt for a tombstone.
@@ -66,6 +68,7 @@ class MemtableCursor {
   std::vector<Item> batch_;  // resolved in one critical section
   std::size_t batch_keys_;   // the size of the next batch
   std::size_t next_ = 0;
+  bool busy_ = false;
 };
 
 // Merges the memtable layers with RocksDB and skips deleted keys. It reports a range that consists

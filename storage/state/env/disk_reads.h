@@ -2,6 +2,7 @@
 // on databases that use PageCacheEnv(). No result may depend on it.
 #pragma once
 
+#include <cstddef>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -36,6 +37,8 @@ class NoWaiting {
   // A failed read requests its data from the disk. Only recent kernels do that by themselves.
   bool starts_reads = false;
   std::uint64_t started_bytes = 0;
+  // If set, a cursor fails instead of sorting more keys of a memtable, or of waiting for a sort.
+  std::optional<std::size_t> max_sorted_keys;
   // The last read that failed because its data was not in the page cache.
   std::optional<FileOffset> miss;
 
