@@ -100,7 +100,7 @@ LAYERS = {
     "client": "include retry|types call net operations core recipes . testing",
     "storage/state": ". allowance|env|memory|history ranges|tombstones|values access|global commands watch db",
     "src/node": "read host data_dir apply snapshot|write expiry|recovery repair log .",
-    GATEWAY: "message access|health|sharing clients",
+    GATEWAY: "message access|health|sharing clients reads",
     "src/http_api": "parsing . console",
     "src/etcd_api": "proto rpc auth|cluster|json|kv|lease|snapshot watch concurrency .",
     "src/server": "proto protocol|util net scheduler|sessions|watch auth|global peer leader_transfer|metrics tracing rpc "

@@ -11,10 +11,10 @@
 #include <string>
 
 #include "quorate/client.h"
+#include "src/gateway/clients/read_identity.h"
 #include "src/gateway/clients/scanner_pool.h"
 #include "src/gateway/clients/user_usage.h"
 #include "src/gateway/message/load.h"
-#include "src/gateway/reads/node_reader.h"
 #include "src/gateway/sharing/client_memory.h"
 #include "src/gateway/sharing/lanes.h"
 

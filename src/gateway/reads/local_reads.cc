@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "client/types/level.h"
 #include "src/gateway/clients/user_client.h"
 
 namespace quorate::gateway {
@@ -14,6 +15,16 @@ using std::chrono::milliseconds;
 
 // Checking an identity may list all users, so frequent changes of them must not cause one each.
 constexpr std::chrono::seconds kIdentityCheckInterval{1};
+
+// The client library implements these options, or the node's event loop does.
+template <typename AnyOptions>
+bool NeedsLibrary(const AnyOptions& options) {
+  if constexpr (requires { options.sla; }) {
+    if (!options.sla.empty() || options.explain) return true;
+  }
+  return options.level.local || options.kept_view != 0 || options.timeout.count() < 0 ||
+         internal::Wrong(options.level).has_value();
+}
 
 ReadOptions AfterWaiting(ReadOptions options, ReadConfirmer::Clock::time_point began) {
   const auto waited = std::chrono::floor<milliseconds>(ReadConfirmer::Clock::now() - began);
@@ -49,35 +60,38 @@ void LocalReads::RenewIdentity(UserClient& user) {
       });
 }
 
-template <typename Read>
-auto LocalReads::Try(UserClient& user, const Proof& confirmed, const Read& read) {
+template <typename AnyOptions, typename Read>
+auto LocalReads::Try(UserClient& user, const AnyOptions& options, const Proof& confirmed,
+                     const Read& read) {
   const std::optional<ReadIdentity>& identity = user.identity.verified;
-  auto reply = identity ? read(ReadContext{*identity, confirmed.get()}) : std::nullopt;
+  auto reply = identity && !NeedsLibrary(options)
+                   ? read(ReadContext{*identity, internal::KindOf(options.level), confirmed.get()})
+                   : std::nullopt;
   if (!reply) RenewIdentity(user);
   return reply;
 }
 
 std::optional<GetReply> LocalReads::TryGet(UserClient& user, std::string_view key,
                                            const ReadOptions& options, const Proof& confirmed) {
-  return Try(user, confirmed,
+  return Try(user, options, confirmed,
              [&](const ReadContext& context) { return reader_->Get(context, key, options); });
 }
 
 std::optional<ScanPage> LocalReads::TryScan(UserClient& user, const Range& range,
                                             const ScanOptions& options, const Proof& confirmed) {
-  return Try(user, confirmed,
+  return Try(user, options, confirmed,
              [&](const ReadContext& context) { return reader_->Scan(context, range, options); });
 }
 
 std::optional<HistoryPage> LocalReads::TryReadHistory(UserClient& user, const ReadOptions& options,
                                                       const Proof& confirmed) {
-  return Try(user, confirmed,
+  return Try(user, options, confirmed,
              [&](const ReadContext& context) { return reader_->ReadHistory(context, options); });
 }
 
 void LocalReads::Confirm(UserClient& user, const ReadOptions& options, ReadConfirmer::Done done) {
   const std::optional<ReadIdentity>& identity = user.identity.verified;
-  if (!identity || !reader_->MayConfirm(*identity, options)) {
+  if (!identity || NeedsLibrary(options) || !reader_->MayConfirm(*identity, options)) {
     RenewIdentity(user);
     return done(nullptr);
   }

@@ -53,8 +53,8 @@ class LocalReads {
 
   // Asks the node who the user is, unless that is known for the current users and roles.
   void RenewIdentity(UserClient& user);
-  template <typename Read>
-  auto Try(UserClient& user, const Proof& confirmed, const Read& read);
+  template <typename AnyOptions, typename Read>
+  auto Try(UserClient& user, const AnyOptions& options, const Proof& confirmed, const Read& read);
   template <typename Reply, typename ReadHere, typename AskLibrary>
   void ConfirmAndRead(UserClient& user, const ReadOptions& options, ReadHere read_here,
                       AskLibrary ask_library, Done<Reply> done);

@@ -5,33 +5,26 @@
 //   prompt_confirmer.h   the confirmations that strong reads share
 #pragma once
 
-#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <string>
 #include <string_view>
 
+#include "client/common/level_kind.h"
 #include "quorate/history.h"
 #include "quorate/read.h"
+#include "src/gateway/clients/read_identity.h"
+
+namespace quorate::wire {
+class Certificate;
+class HistoryStatus;
+}  // namespace quorate::wire
 
 namespace quorate::gateway {
 
-// Who the node took a client for when it last checked the client's credentials. It is valid only
-// while the users and roles stay as they were then.
-struct ReadIdentity {
-  std::string user;         // as the node names it
-  std::string client_name;  // for logs and statistics
-  std::uint64_t access_revision = 0;
-};
-
-struct KnownIdentity {
-  std::optional<ReadIdentity> verified;
-  std::chrono::steady_clock::time_point next_check{};  // the node is not asked again before this
-};
-
 struct ReadContext {
   const ReadIdentity& identity;
+  LevelKind kind;  // of the read's level, which is valid and not strong-local
   // The reply to a strong read at this node that started after this read arrived, or null.
   const ReadReply* confirmed = nullptr;
 };
@@ -64,6 +57,11 @@ class NodeReader {
   virtual std::optional<HistoryPage> ReadHistory(const ReadContext& context,
                                                  const ReadOptions& options) = 0;
 };
+
+// For a NodeReader: these complete a reply as the client library does.
+void SetCertificate(const wire::Certificate& certificate, std::uint64_t cluster_id,
+                    ReadReply& reply);
+void SetStatus(const wire::HistoryStatus& status, HistoryPage& page);
 
 // One for each node. Thread-safe. It must outlive its readers.
 class NodeReaders {

@@ -7,9 +7,6 @@
 #include <string_view>
 #include <utility>
 
-#include "client/net/status_codec.h"
-#include "client/proto/limits.h"
-#include "client/types/level.h"
 #include "src/server/auth/authorizer.h"
 #include "src/server/protocol/command_validation.h"
 #include "src/server/protocol/history_status_codec.h"
@@ -55,16 +52,6 @@ wire::TraceContext TraceOf(std::string_view traceparent) {
   wire::TraceContext trace;
   if (!traceparent.empty()) ParseTraceparent(traceparent, trace);
   return trace;
-}
-
-// The client library implements these options, or the node's event loop does.
-template <typename AnyOptions>
-bool NeedsLibrary(const AnyOptions& options) {
-  if constexpr (requires { options.sla; }) {
-    if (!options.sla.empty() || options.explain) return true;
-  }
-  return options.level.local || options.kept_view != 0 || options.timeout.count() < 0 ||
-         internal::Wrong(options.level).has_value();
 }
 
 raft::Index RevisionOf(const storage::AccessPolicy* access) {
@@ -144,7 +131,7 @@ std::optional<gateway::NodeReader::Access> DirectReader::CurrentAccess() {
 
 // A traced read has a confirmation of its own, so that the leader can add its span.
 bool DirectReader::MayConfirm(const ReadIdentity& identity, const ReadOptions& options) {
-  if (NeedsLibrary(options) || TraceOf(options.traceparent).sampled()) return false;
+  if (TraceOf(options.traceparent).sampled()) return false;
   const DirectReads::State state = OpenState(BootTime());
   return state != nullptr &&
          (options.node == 0 ? node_.confirms_quickly : options.node == node_.id) &&
@@ -155,7 +142,6 @@ template <typename AnyOptions, typename IsAllowed>
 std::optional<DirectReader::Granted> DirectReader::Grant(const ReadContext& context,
                                                          const AnyOptions& options,
                                                          const IsAllowed& is_allowed) {
-  if (NeedsLibrary(options)) return std::nullopt;
   const raft::Time now = BootTime();
   DirectReads::State state = OpenState(now);
   if (state == nullptr || (options.node != 0 && options.node != node_.id)) return std::nullopt;
@@ -197,11 +183,9 @@ void DirectReader::Complete(const ReadContext& context, const AnyOptions& option
                        .as_of_term = judge_.TermAt(read.need.as_of(), granted.applied)};
   certificate_.Clear();
   FillCertificate(node, read, proof, found.at, certificate_);
-  reply.certificate = internal::DecodeCertificate(certificate_);
-  reply.token.cluster_id = node_.cluster_id;
-  reply.token = reply.position();
+  gateway::SetCertificate(certificate_, node_.cluster_id, reply);
   DirectRead record{.type = found.type,
-                    .level = LevelOf(internal::KindOf(options.level)),
+                    .level = LevelOf(context.kind),
                     .decision = read.decision,
                     .age = reply.certificate.age,
                     .received = read.judged - read.waited_confirm,
@@ -288,7 +272,7 @@ std::optional<HistoryPage> DirectReader::ReadHistory(const ReadContext& context,
   wire::HistoryStatus status;
   FillHistoryStatus(history, status);
   HistoryPage page;
-  page.status = internal::DecodeHistoryStatus(status);
+  gateway::SetStatus(status, page);
   Complete(context, options, *granted, {.type = wire::FrameType::kHistory, .at = at}, page);
   return page;
 }

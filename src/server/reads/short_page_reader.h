@@ -8,7 +8,7 @@
 #include <memory>
 #include <optional>
 
-#include "quorate/read.h"
+#include "src/gateway/reads/node_reader.h"
 #include "src/server/reads/past_reads.h"
 #include "storage/state/watch/deleted_keys.h"
 
