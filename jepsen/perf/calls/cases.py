@@ -159,7 +159,6 @@ CASES = [
     Case("Delete", APIS, deletes, 150),
     Case("Delete, 16 in flight", [GRPC], deletes, 800, pipelined(16)),
     Case("Range delete of 10 keys", APIS, range_deletes(10), 100),
-    Case("Range delete of 5,000 keys, per key", APIS, range_deletes(5000), 1, per_record=True),
     Case("Lease grant", APIS, repeated(Call("grant")), 150),
     Case("Lease grant, 16 in flight", [GRPC], repeated(Call("grant")), 600, pipelined(16)),
     Case("Lease revoke", APIS, revokes, 150),
@@ -180,4 +179,6 @@ CASES = [
     Case("Member list", ETCD_API, repeated(Call("members", expected=Tally(3))), 200),
     Case("/health", [JSON], repeated(Call("page", ["/health"], values=["true"])), 100),
     Case("/metrics", [JSON], repeated(Call("page", ["/metrics"], values=["etcd_server_has_leader 1"])), 15),
+    # Seconds later, Quorate flushes to reclaim the space, which would count for any case after this one.
+    Case("Range delete of 5,000 keys, per key", APIS, range_deletes(5000), 1, per_record=True),
 ]
