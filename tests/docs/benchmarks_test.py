@@ -23,7 +23,7 @@ class BenchmarkPage(unittest.TestCase):
         ElementTree.parse(page.ROOT / page.CHART)
 
     def test_the_readme_gives_the_rate_of_puts_with_history(self):
-        rate = rounds.median(saved(page.RESULT)["state"]["history-puts"], "inside", published.RATE.figure)
+        rate = rounds.median(page.read_comparison(page.ROOT)["state"]["history-puts"], "inside", published.RATE.figure)
         self.assertIn(
             f"without history, and reach {tables.rounded(rate)} with it", (page.ROOT / page.README).read_text("utf-8")
         )
