@@ -37,26 +37,26 @@ class SickFollower(unittest.TestCase):
     def set_lag(self, condition):
         self.cluster.network.set({(self.leader.id, self.sick.id): condition})
 
-    def test_v1_leaves_its_lagging_node_without_going_back_and_returns(self):
+    def test_v1_leaves_its_lagging_node_only_for_levels_that_it_cannot_meet_and_returns(self):
         self.assertEqual(self.call(self.sick, "keys/k?read=eventual")[0], self.sick.id)
         self.set_lag(Condition("slow", ms=LAG_MS))
-        answers = []
+        bounded = "keys/k?read=bounded:200ms"
+        answered_by = {bounded: set(), "keys/k?read=eventual": set(), "keys?prefix=k&read=eventual": set()}
         for _ in range(60):
             self.put()
             # A get and a scan use different clients of the node.
-            for path in "keys/k?read=bounded:200ms", "keys/k?read=eventual", "keys?prefix=k&read=eventual":
+            for path in answered_by:
                 began = time.monotonic()
-                answers.append(self.call(self.sick, path))
+                answered_by[path].add(self.call(self.sick, path)[0])
                 self.assertLess(time.monotonic() - began, LAG_MS / 2000, path)
             time.sleep(0.15)
-        indexes = [index for _, index in answers]
-        self.assertEqual(indexes, sorted(indexes))
-        self.assertIn(self.other.id, {node for node, _ in answers})
+        self.assertIn(self.other.id, answered_by.pop(bounded))
+        self.assertEqual(list(answered_by.values()), [{self.sick.id}] * 2)
         self.assertEqual(self.call(self.sick, f"keys/k?read=eventual&node={self.sick.id}")[0], self.sick.id)
         self.set_lag(Condition("ok"))
         for _ in range(12):
             time.sleep(0.5)
-            node, _ = self.call(self.sick, "keys/k?read=eventual")
+            node, _ = self.call(self.sick, bounded)
         self.assertEqual(node, self.sick.id)
 
     def test_the_command_line_explains_both_attempts(self):
