@@ -1,5 +1,6 @@
 #include "base/range_index.h"
 
+#include <random>
 #include <utility>
 
 namespace quorate {
@@ -9,10 +10,16 @@ bool IsBelow(std::string_view key, std::string_view last) {
   return last.empty() || key < last;
 }
 
+// Seeding takes microseconds, which is too long for each index.
+std::uint64_t RandomPriority() {
+  thread_local std::minstd_rand random(std::random_device{}());
+  return random();
+}
+
 }  // namespace
 
 void RangeIndex::Insert(Id id, std::string_view first, std::string_view last) {
-  Insert(root_, std::make_unique<Node>(Node{id, first, last, last, random_()}));
+  Insert(root_, std::make_unique<Node>(Node{id, first, last, last, RandomPriority()}));
 }
 
 void RangeIndex::Erase(Id id, std::string_view first) {

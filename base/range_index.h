@@ -4,7 +4,6 @@
 #include <cstdint>
 #include <memory>
 #include <optional>
-#include <random>
 #include <string_view>
 
 namespace quorate {
@@ -47,7 +46,6 @@ class RangeIndex {
   static void Erase(Tree& tree, Id id, std::string_view first);
 
   Tree root_;
-  std::minstd_rand random_{std::random_device()()};
 };
 
 }  // namespace quorate
