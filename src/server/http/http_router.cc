@@ -210,16 +210,16 @@ gateway::RenderDocument HttpRouter::PageRenderer(const HttpRequest& request, boo
 // moved on its way, so that the connection's account is released on its own thread.
 gateway::RenderDocument HttpRouter::MetricsRenderer(std::size_t thread,
                                                     const HttpRequest& request) {
-  using Metrics = gateway::SharedPage<HttpReply>;
+  using Shared = gateway::SharedPage<HttpReply>;
   return [this, thread, account = request.account, usage = request.usage](HttpReplyCallback done) {
-    Metrics::Deliver send = [&lanes = apis_[thread]->lanes(), account, usage,
-                             done = std::move(done)](const Metrics::Page& page) {
+    Shared::Deliver send = [&lanes = apis_[thread]->lanes(), account, usage,
+                            done = std::move(done)](const Shared::Page& page) {
       lanes.Convert({account, usage}, page->body.size(), [page, done] {
         done({page->status, page->content_type, page->body});
       });
     };
     auto send_back = [&io = server_.io(thread),
-                      send = std::move(send)](const Metrics::Page& page) mutable {
+                      send = std::move(send)](const Shared::Page& page) mutable {
       boost::asio::post(io, [send = std::exchange(send, nullptr), page] { send(page); });
     };
     boost::asio::post(loop_io_, [this, send_back = std::move(send_back)]() mutable {
