@@ -337,7 +337,10 @@ TEST_F(ServerRobustness, HttpAnswersAndRefuses) {
   EXPECT_NE(get("/healthz").find("200"), std::string::npos);
   EXPECT_NE(get("/readyz").find("ready"), std::string::npos);
   EXPECT_NE(get("/status").find("\"role\":\"leader\""), std::string::npos);
-  EXPECT_NE(get("/nothing").find("404"), std::string::npos);
+  EXPECT_NE(get("/nothing").find("403"), std::string::npos) << "only public paths serve any host";
+  EXPECT_NE(HttpGet(http, "GET /nothing HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")
+                .find("404"),
+            std::string::npos);
   EXPECT_NE(HttpGet(http,
                     "POST /status HTTP/1.1\r\nHost: x\r\nConnection: close\r\n"
                     "Content-Length: 0\r\n\r\n")
