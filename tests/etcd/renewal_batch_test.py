@@ -85,7 +85,7 @@ class RenewalBatchTest(EtcdTest):
         if port == "json":
             client.request("POST", "/v3/lease/keepalive", json.dumps({"ID": lease}))
         else:
-            client.request("PATCH", f"/v1/leases/{lease}")
+            client.request("PATCH", f"/v1/leases/{lease}?deadline=10s")
         self.assertIn(b"ttl", client.getresponse().read().lower())
 
     def appends(self):
