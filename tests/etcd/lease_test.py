@@ -1,9 +1,35 @@
 """The Lease service."""
 
+import contextlib
+import itertools
+import json
+import threading
+import time
 import unittest
+from concurrent.futures import ThreadPoolExecutor
 
+import simulated
 from cluster import wait_until
 from etcd_support import EtcdTest
+from metrics_support import total
+from wire import WRITE, Code, Connection, encode
+
+FLEET = 50
+SPACING = 0.005  # seconds between the fleet's renewals
+SETTLED = 1.1  # seconds, after which a connection is no longer new
+WAIT = 0.05  # the longest
+PORTS = ("native", "http", "json", "grpc")
+lease_ids = itertools.count(1)
+
+
+def keep(lease):
+    return encode((26, encode((1, lease))))
+
+
+def timed(action, *arguments):
+    began = time.monotonic()
+    action(*arguments)
+    return time.monotonic() - began
 
 
 class LeaseTest(EtcdTest):
@@ -83,6 +109,142 @@ class LeaseTest(EtcdTest):
     def test_a_lease_expires(self):
         lease = self.client.call("LeaseGrant", TTL=2).ID
         wait_until(lambda: self.client.call("LeaseTimeToLive", ID=lease).TTL == -1, 30, "the expiry", interval=0.2)
+
+
+@unittest.skipUnless(simulated.ACTIVE, "durations can be compared only on virtual time")
+class RenewalBatchTest(EtcdTest):
+    """The keep-alives of many clients share appends, and no other caller waits for that."""
+
+    size = 3
+
+    def setUp(self):
+        self.leader = self.cluster.leader()
+        self.follower = next(node for node in self.cluster if node is not self.leader)
+        self.native = self.enterContext(Connection(self.leader.address))
+
+    def grant(self, seconds=600):
+        lease = next(lease_ids)
+        self.assertTrue(self.native.write(encode((25, encode((1, lease), (2, seconds * 1_000_000))))).ok)
+        return lease
+
+    @contextlib.contextmanager
+    def fleet(self):
+        clients = [(self.enterContext(Connection(self.leader.address)), self.grant()) for _ in range(FLEET)]
+        stop = threading.Event()
+
+        def renew():
+            for client, lease in itertools.cycle(clients):
+                if stop.wait(SPACING):
+                    return
+                client.send_write(keep(lease), 10_000)
+
+        time.sleep(SETTLED)
+        with ThreadPoolExecutor(1) as pool:
+            running = pool.submit(renew)
+            try:
+                time.sleep(2 * WAIT)
+                yield
+            finally:
+                stop.set()
+                running.result()
+
+    @contextlib.contextmanager
+    def renewer(self, port):
+        """Opens a connection, to a follower if the port is a gateway. Yields a function that renews a lease."""
+        if port == "native":
+            with Connection(self.leader.address) as client:
+                yield lambda lease: self.assertTrue(client.write(keep(lease), 10_000).ok)
+        elif port == "grpc":
+            with contextlib.closing(self.grpc(self.follower)) as client:
+                yield lambda lease: self.assertGreater(client.call("LeaseKeepAlive", ID=lease).TTL, 0)
+        else:
+            with contextlib.closing(self.follower.connection(10, etcd=port == "json")) as client:
+                client.connect()
+                yield lambda lease: self.renew_over_http(client, port, lease)
+
+    def renew_over_http(self, client, port, lease):
+        if port == "json":
+            client.request("POST", "/v3/lease/keepalive", json.dumps({"ID": lease}))
+        else:
+            client.request("PATCH", f"/v1/leases/{lease}?deadline=10s")
+        self.assertIn(b"ttl", client.getresponse().read().lower())
+
+    def appends(self):
+        return total(self.leader, "quorate_log_sync_duration_seconds_count")
+
+    def appends_during(self, seconds):
+        before = self.appends()
+        time.sleep(seconds)
+        return self.appends() - before
+
+    def test_a_fleet_shares_appends_and_does_not_look_slow(self):
+        def latency():
+            name = "quorate_request_duration_seconds_"
+            return [total(self.leader, name + part, operation="keep_lease") for part in ("sum", "count")]
+
+        before, slow = latency(), total(self.leader, "quorate_slow_requests_total")
+        with self.fleet():
+            self.assertLess(self.appends_during(1), 1.5 / WAIT)
+        seconds, count = (after - earlier for after, earlier in zip(latency(), before))
+        self.assertLess(seconds / count, WAIT / 5)
+        self.assertEqual(total(self.leader, "quorate_slow_requests_total"), slow)
+
+    def test_a_scheduled_renewal_joins_the_fleet_on_every_port(self):
+        renewers = [(self.enterContext(self.renewer(port)), self.grant()) for port in PORTS]
+        with self.fleet():
+            for port, (renew, lease) in zip(PORTS, renewers):
+                self.native.put(b"k", b"")  # The next batch then has its whole wait ahead.
+                self.assertAlmostEqual(timed(renew, lease), WAIT, delta=WAIT / 2, msg=port)
+                time.sleep(2 * WAIT)
+
+    def test_callers_that_renew_in_turn_do_not_wait(self):
+        leases = [self.grant() for _ in range(6)]
+
+        def check(port, reconnects, delay):
+            with self.renewer(port) as kept:
+                kept(leases[-1])
+                for lease in leases:
+                    with self.renewer(port) if reconnects else contextlib.nullcontext(kept) as renew:
+                        time.sleep(delay)
+                        self.assertLess(timed(renew, lease), WAIT / 3, (port, reconnects, delay))
+
+        cases = list(itertools.product(PORTS, (False, True), (0, 0.3)))
+        with self.fleet():
+            for case in cases:
+                check(*case)
+            with ThreadPoolExecutor(len(cases)) as pool:
+                list(pool.map(check, *zip(*cases)))
+
+    def test_a_later_write_neither_waits_nor_overtakes(self):
+        lease = self.grant()
+        with self.fleet():
+            self.native.put(b"k", b"")
+            began = time.monotonic()
+            commands = (keep(lease), encode((27, encode((1, lease)))), keep(lease))
+            replies = self.native.call_many([(WRITE, encode((1, 10_000)), one) for one in commands])
+            self.assertLess(time.monotonic() - began, WAIT / 3)
+        self.assertEqual([reply.code for reply in replies], [Code.OK, Code.OK, Code.LEASE_NOT_FOUND])
+
+    def test_urgent_renewals_do_not_wait(self):
+        other = self.enterContext(Connection(self.leader.address))
+        late, relaxed = self.grant(10), self.grant()
+        time.sleep(5)
+        with self.fleet():
+            for client, lease, deadline_ms in ((self.native, late, 10_000), (other, relaxed, 100)):
+                client.put(b"k", b"")
+                self.assertLess(timed(client.write, keep(lease), deadline_ms), WAIT / 3)
+                time.sleep(2 * WAIT)
+
+    def test_a_renewal_counts_although_its_client_leaves_during_the_wait(self):
+        lease = self.grant(60)
+        leaving = Connection(self.leader.address)
+        time.sleep(3)
+        with self.fleet():
+            self.native.put(b"k", b"")
+            leaving.send_write(keep(lease), 10_000)
+            leaving.close()
+            time.sleep(2 * WAIT)
+        self.assertGreaterEqual(self.grpc().call("LeaseTimeToLive", ID=lease).TTL, 59)
 
 
 if __name__ == "__main__":
