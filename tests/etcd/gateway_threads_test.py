@@ -115,7 +115,7 @@ class Users(ThreadsTest):
         cls.cluster.restrict()
 
     def add_user(self, name, *options):
-        self.cluster.administer("user", "set", name, "--roles", "all", *options)
+        self.cluster.administer("user", "set", name, "--roles", "all", "--new-secret", *options)
         self.grpc(user="operator").call("UserChangePassword", name=name, password="right")
 
     def token(self, name):
@@ -157,7 +157,7 @@ class Users(ThreadsTest):
         for address in ("127.0.0.2", "127.0.0.3"):
             guesser = connect(address)
             for number in range(10):
-                self.assertEqual(status(guesser, f"guess{number}"), 401)
+                self.assertEqual(status(guesser, f"guess {number} of {address}"), 401)
         self.assertEqual([status(connect("127.0.0.2"), "right") for _ in range(THREADS)], [404] * THREADS)
         self.assertNotIn(404, [status(connect("127.0.0.3"), "right") for _ in range(THREADS)])
 
