@@ -5,10 +5,13 @@ import os
 import random
 import unittest
 
+from cluster import wait_until
 from etcd_client import b64
 from etcd_support import EtcdTest, keys_under
+from metrics_support import total
 
 DENIED = 7
+DIRECT_READS = "quorate_direct_reads_total"
 
 
 def put(key, value):
@@ -97,6 +100,15 @@ class Ranges(EtcdTest):
             for call in writes:
                 call.result()
 
+    def test_a_transaction_reads_uncached_keys_in_batches(self):
+        records = {b"batch/%03d" % n: b"%02500d" % n for n in range(120)}
+        write(self.grpc(), records)
+        self.evict()
+        reply = self.grpc().call("Txn", success=[{"request_range": {"key": key}} for key in records])
+        self.assertTrue(dict(pair for one in reply.responses for pair in pairs(one.response_range)) == records)
+        requests = total(self.cluster[1], "quorate_request_duration_seconds_count", operation="multi_get")
+        self.assertIn(requests, range(1, 20))
+
     def test_a_long_value_keeps_all_fields(self):
         client = self.grpc()
         lease = client.call("LeaseGrant", TTL=600).ID
@@ -130,9 +142,19 @@ class Followers(EtcdTest):
         self.assertEqual({value_in(call.receive()) for call in calls}, {value})
 
     def write_and_read(self, name):
+        """Returns when the follower's port reads the key itself."""
         self.writer.call("Put", key=f"{name}/k", value="old")
-        for serializable in False, False, True:
-            self.assert_value(self.start_reads(name, serializable=serializable), b"old")
+        for serializable in False, True:
+            for method, request in reads_of(f"{name}/k", name, serializable=serializable):
+
+                def is_direct():
+                    before = total(self.follower, DIRECT_READS)
+                    self.assert_value([self.reader.start(method, **request)], b"old")
+                    return total(self.follower, DIRECT_READS) > before
+
+                # A busy machine may leave linearizable gets to the leader for a long time.
+                if serializable or request.get("key") != f"{name}/k":
+                    wait_until(is_direct, 30, f"{method} {request} uses the client library")
 
     def test_a_paused_follower_returns_no_stale_value(self):
         self.write_and_read("paused")

@@ -112,7 +112,8 @@ class Kv(EtcdTest):
         def requests():
             metrics = self.cluster.leader().http("/metrics")[1]
             counts = re.findall(r'(?m)^quorate_request_duration_seconds_count{.*"(?:multi_)?get".*} (.*)$', metrics)
-            return sum(map(float, counts))
+            direct = re.search(r"(?m)^quorate_direct_reads_total (.*)$", metrics)[1]
+            return sum(map(float, counts)), float(direct)
 
         keys = self.fill(b"many/", 120, lambda number: f"{number:02500}")
         past = self.call("Range", key=keys[0]).header.revision
@@ -127,7 +128,9 @@ class Kv(EtcdTest):
             self.assertTrue(
                 [[kv.value for kv in one.response_range.kvs] for one in reply.responses] == list(values.values())
             )
-            self.assertIn(requests() - before, range(1, 20))
+            reads, direct = (now - then for now, then in zip(requests(), before))
+            self.assertGreater(reads, 0)
+            self.assertLess(reads - direct, 20)
 
     def test_failed_comparisons_return_the_largest_values(self):
         value = b"x" * ((1536 << 10) - 100)
