@@ -25,6 +25,7 @@ TEST(MirrorLevel, LoadsWithoutAQuorumAndReportsItsAge) {
   const std::uint64_t survivor = cluster.Leader() % 3 + 1;
   ASSERT_TRUE(cluster.client().Get("flags/a", {.node = survivor}));
   for (const std::uint64_t other : {survivor % 3 + 1, (survivor + 1) % 3 + 1}) cluster.Kill(other);
+  // Real time: the sleep sets a lower bound on the age, and a busy machine only adds to the age.
   std::this_thread::sleep_for(300ms);
 
   Client client(cluster.client_options());
