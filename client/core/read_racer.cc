@@ -137,7 +137,8 @@ ReadRacer::Plan ReadRacer::StartIfDue(Call& call, TimePoint now) {
   QUORATE_CLIENT_SITUATION("client-read-raced");
   if (call.route.raced_from == nullptr) call.route.raced_from = call.route.last_node;
   call.route.waiting_since = now;
-  limiter_.OnRaceStarted(now);
+  // A read that only leaves a slow handshake sends no additional request.
+  if (call.in_flight()) limiter_.OnRaceStarted(now);
   return {.node = other};
 }
 
