@@ -9,5 +9,3 @@ add_subdirectory(etcd_access)
 add_subdirectory(etcd_format)
 add_subdirectory(etcd_api)
 add_subdirectory(server)
-target_sources(quorate_server PRIVATE server/config/gateway_threads.cc server/http/connection_table.cc server/http/http_thread.cc
-                                      server/status/gateway_sampler.cc)

@@ -45,9 +45,9 @@ quorate_library(quorate_server
   clients/client_acceptor.cc clients/client_connection.cc clients/client_registry.cc clients/memory_reclaimer.cc
   clients/connection_log.cc
   config/command_line.cc config/descriptor_plan.cc config/dev_mode.cc config/etcd_hints.cc config/flags.cc config/memory_flags.cc
-  config/exposure.cc config/memory_limit.cc config/options.cc
+  config/exposure.cc config/gateway_threads.cc config/memory_limit.cc config/options.cc
   http/handshake_queue.cc http/http_connection.cc http/http_router.cc http/http_server.cc http/overview_feed.cc
-  http/connection_shares.cc http/reply_format.cc http/request_parser.cc
+  http/connection_shares.cc http/connection_table.cc http/http_thread.cc http/reply_format.cc http/request_parser.cc
   http2/grpc_call.cc http2/grpc_format.cc http2/header_block.cc http2/http2_connection.cc http2/plain_request.cc
   http2/session.cc http2/stream.cc
   leader_transfer/leader_transfer_policy.cc leader_transfer/replication_policy.cc leader_transfer/slow_leader_monitor.cc
@@ -86,7 +86,7 @@ quorate_library(quorate_server
   net/client_certificates.cc status/certificate_report.cc
   startup/force_new_cluster.cc startup/join.cc startup/listeners.cc startup/mistakes.cc startup/peer_routes.cc startup/recovery.cc
   startup/disk_checks.cc startup/first_index.cc startup/join_responder.cc
-  status/key_count_worker.cc status/restart_log.cc status/stall_meter.cc
+  status/gateway_sampler.cc status/key_count_worker.cc status/restart_log.cc status/stall_meter.cc
   status/monitor.cc status/replica_verifier.cc status/role_reporter.cc status/stats_history.cc status/status.cc
   tracing/collector_url.cc tracing/otlp_exporter.cc tracing/read_index_log.cc tracing/request_log.cc tracing/request_spans.cc
   tracing/gateway_call.cc tracing/resource.cc tracing/retry_after.cc tracing/span_queue.cc tracing/tracer.cc

@@ -21,8 +21,9 @@ bool ConnectionTable::Admit(const Record& newcomer) {
     const MutexLock lock(mutex_);
     admitted = MakeRoom(evicted);
     if (admitted) newcomer->position = records_.insert(records_.end(), newcomer);
-    ++(admitted ? size_ : rejections_);
+    size_ = records_.size();
   }
+  if (!admitted) ++rejections_;
   Close(evicted);
   return admitted;
 }
@@ -140,7 +141,7 @@ bool ConnectionTable::Take(ConnectionRecord* record, Evicted& evicted) {
   record->position.reset();
   evicted.push_back(std::move(*position));
   records_.erase(position);
-  --size_;
+  size_ = records_.size();
   return true;
 }
 
