@@ -31,7 +31,7 @@ quorate_library(quorate_commands
   state/readable_state.cc state/stored_record.cc state/watch/change_recorder.cc
   state/env/overlapped_reads.cc state/skip_limit.cc state/watch/change_index.cc state/watch/deleted_keys.cc state/watch/history_page.cc
   state/watch/change_log.cc state/watch/change_summary.cc state/watch/key_counter.cc state/watch/range_counter.cc
-  state/watch/page_builder.cc state/watch/saved_changes.cc state/watch/watch_page.cc state/values/deferred_values.cc
+  state/watch/encoded_page.cc state/watch/page_builder.cc state/watch/saved_changes.cc state/watch/watch_page.cc state/values/deferred_values.cc
   state/values/sweep_plan.cc state/values/value_reference.cc)
 target_link_libraries(quorate_commands PUBLIC quorate_raft PRIVATE quorate_proto)
 

@@ -105,10 +105,6 @@ void FillWatch(wire::WatchRequest& request, const Call& call, std::uint32_t dead
   request.set_index_only(watch.index_only);
 }
 
-RecordMeta ToRecordMeta(const wire::RecordMeta& from) {
-  return {from.mod_index(), from.create_index(), from.version(), from.lease()};
-}
-
 void FillSnapshotRead(wire::SnapshotRead& request, const Call& call, std::uint32_t deadline_ms) {
   FillHeader(*request.mutable_header(), call, deadline_ms);
   const SnapshotPiece& chunk = std::get<SnapshotReadRequest>(call.request).chunk;
@@ -386,30 +382,8 @@ bool Codec::Take(const Call& call, const wire::Frame& frame, ScanPage& out) cons
 }
 
 bool Codec::Take(const Call& /*call*/, const wire::Frame& frame, WatchReply& reply) const {
-  wire::WatchPage page;
-  if (!ParseBody(frame, page) || !page.has_next()) return false;
-  if (page.partial() && page.changes().empty()) return false;
-  reply.partial = page.partial();
-  reply.position = page.position();
-  ChangePage& out = reply.page;
-  out.changes.reserve(static_cast<std::size_t>(page.changes_size()));
-  for (wire::WatchPage::Change& one : *page.mutable_changes()) {
-    if (reply.previous_only || (one.previous_only() && !page.partial())) return false;
-    KeyChange& change =
-        one.previous_only() ? reply.previous_only.emplace() : out.changes.emplace_back();
-    change.key = std::move(*one.mutable_key());
-    change.revision = one.index();
-    change.deleted = one.deleted();
-    change.value = std::move(*one.mutable_value());
-    if (one.has_previous()) change.previous = std::move(*one.mutable_previous());
-    if (one.has_record()) change.record = ToRecordMeta(one.record());
-    if (one.has_previous_record()) change.previous_record = ToRecordMeta(one.previous_record());
-  }
-  out.next = {.cluster_id = page.next().cluster_id(),
-              .incarnation = page.next().incarnation(),
-              .term = page.next().term(),
-              .index = page.next().index()};
-  out.certificate = TakeCertificate();
+  if (!DecodeWatchPage(frame.body, reply)) return false;
+  reply.page.certificate = TakeCertificate();
   return true;
 }
 

@@ -1,5 +1,5 @@
-// Decodes wire::ScanPage directly into the public types. The generated parser would allocate three
-// more objects for each item.
+// Decodes wire::ScanPage and wire::WatchPage directly into the public types. The generated parser
+// would allocate three or more further objects for each item.
 #pragma once
 
 #include <cstdint>
@@ -9,9 +9,13 @@
 
 namespace quorate::internal {
 
+struct WatchReply;
+
 // Sets items, count, next.id and marks_attached. Returns false if `body` is malformed.
 bool DecodeScanPage(std::string_view body, ScanPage& out);
 // Returns the cursor of the next page, or 0.
 std::uint64_t CursorOfScanPage(std::string_view body);
+// Sets all but the page's certificate and age. Returns false if `body` is malformed.
+bool DecodeWatchPage(std::string_view body, WatchReply& out);
 
 }  // namespace quorate::internal

@@ -7,6 +7,7 @@
 #include "storage/state/state_digest.h"
 #include "storage/state/watch/watch_page.h"
 #include "tests/disk_faults/sample_database.h"
+#include "tests/support/parsed_pages.h"
 
 namespace quorate::storage::disk_faults::read_faults_test {
 namespace {

@@ -10,6 +10,7 @@
 
 #include "storage/state/watch/watch_page.h"
 #include "tests/property/timeline.h"
+#include "tests/support/parsed_pages.h"
 
 namespace quorate::property {
 

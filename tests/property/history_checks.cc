@@ -14,6 +14,7 @@
 #include "storage/state/commands/leases/lease_page.h"
 #include "storage/state/history/read_history.h"
 #include "storage/state/watch/watch_page.h"
+#include "tests/support/parsed_pages.h"
 
 namespace quorate::property {
 namespace {

@@ -13,6 +13,7 @@
 #include "src/node/replica.h"
 #include "src/server/auth/authorizer.h"
 #include "src/server/protocol/errors.h"
+#include "src/server/protocol/reply_body.h"
 #include "src/server/reads/read_executor.h"
 #include "src/server/rpc/request_tracker.h"
 #include "src/server/rpc/responder.h"
@@ -41,6 +42,8 @@ constexpr std::size_t kSmallWatchPageBytes = 64 << 10;
 constexpr std::size_t kHistoryPageCost = 64;
 // The allowance for the changes of one entry. Expiry and native range deletes stay within it.
 constexpr std::size_t kAllowedEntryChanges = storage::kMaxStepKeys;
+
+static_assert(storage::EncodedPage::kHeadroom >= ReplyBody::kHeadroom);
 
 Validation<wire::Error> ValidateWatch(const wire::WatchRequest& request) {
   const std::size_t longest = std::max(request.first().size(), request.last().size());
@@ -146,7 +149,7 @@ class WatchHandler::ChangesLookup final : public Lookup {
     const auto progress =
         storage::FillDurablePage(state->changes(), storage::CountingState(*view, work),
                                  WatchedRangeOf(watch_), watch_.from, at.index, page_);
-    work.lookups += 1 + static_cast<std::uint64_t>(page_.changes_size());
+    work.lookups += 1 + page_.size().changes;
     if (progress) {
       progress_ = *progress;
       RecheckCompaction(state->changes());
@@ -154,13 +157,10 @@ class WatchHandler::ChangesLookup final : public Lookup {
       status = tl::make_unexpected(progress.error());
     }
   }
-  std::size_t ResultBytes() const override {
-    return progress_.bytes +
-           static_cast<std::size_t>(page_.changes_size()) * kMessageBytesPerRecord;
-  }
+  std::size_t ResultBytes() const override { return progress_.bytes; }
   // The page is read again on the worker. A wait for memory must not keep other watches from there.
   void DropResult() override {
-    wire::WatchPage().Swap(&page_);
+    std::exchange(page_, {});  // an assignment would keep the buffer
     source_ = Source::kHistory;
     queue_ = nullptr;
     running_.reset();
@@ -198,7 +198,7 @@ class WatchHandler::ChangesLookup final : public Lookup {
       progress_ = {.next = watch_.from};
   }
 
-  bool IsUnchanged() const { return page_.changes_size() == 0 && progress_.next >= at.index; }
+  bool IsUnchanged() const { return page_.empty() && progress_.next >= at.index; }
 
   bool MustWait() const {
     const bool due = watch_.answer_at != 0 && progress_.next >= watch_.answer_at;
@@ -220,14 +220,15 @@ class WatchHandler::ChangesLookup final : public Lookup {
 
   // The user may read the current keys, but not the changes.
   void ReduceToFirstIndex() {
-    const raft::Index index = page_.changes(0).index();
+    const raft::Index index = page_.first_index();
     page_.Clear();
-    page_.add_changes()->set_index(index);
+    page_.Append({.index = index, .key = "", .value = "", .previous = std::nullopt},
+                 storage::EncodedPage::Values::kCurrent);
     progress_ = {.next = index};
   }
 
   void SendPage(const Request& request, const Read& read, ReadExecutor& reads) {
-    if (watch_.index_only && page_.changes_size() > 0) ReduceToFirstIndex();
+    if (watch_.index_only && !page_.empty()) ReduceToFirstIndex();
     wire::ReplyHeader& header = reads.NewCertifiedHeader(request, read, *this);
     wire::Certificate& certificate = *header.mutable_certificate();
     // The client adds its round-trip time minus waited_us to the age. A leader's confirmation is as
@@ -235,16 +236,20 @@ class WatchHandler::ChangesLookup final : public Lookup {
     const raft::Duration held = request.received - watch_.since;
     const std::uint64_t waited = certificate.basis() == wire::ANCHOR ? certificate.waited_us() : 0;
     certificate.set_waited_us(waited + static_cast<std::uint64_t>(held.count()));
-    wire::Token& next = *page_.mutable_next();
+    wire::WatchPage trailer;
+    wire::Token& next = *trailer.mutable_next();
     next.set_cluster_id(handler_.deps_.replica.cluster_id());
     next.set_incarnation(certificate.incarnation());
     next.set_index(progress_.next);
     if (progress_.next == at.index) next.set_term(at.term);
-    if (watch_.partial) page_.set_skipped(watch_.partial->count);
-    page_.set_position(progress_.position);
-    if (page_.changes_size() > 0)
+    if (watch_.partial) trailer.set_skipped(watch_.partial->count);
+    trailer.set_partial(page_.partial);
+    trailer.set_position(progress_.position);
+    if (!page_.empty())
       request.client->has_small_watch_pages = ResultBytes() <= kSmallWatchPageBytes;
-    reads.responder().Send(request, header, page_);
+    ReplyBody body{std::move(page_).Release(), storage::EncodedPage::kHeadroom};
+    static_cast<void>(trailer.AppendToString(&body.buffer));
+    reads.responder().SendInPlace(request, header, std::move(body));
   }
 
   WatchHandler& handler_;
@@ -255,7 +260,7 @@ class WatchHandler::ChangesLookup final : public Lookup {
   std::shared_ptr<const bool> running_;  // counts in a DiskQueue
   WatchQueue* queue_ = nullptr;          // where the watch must wait for its turn
   raft::Time started_at_{0};
-  wire::WatchPage page_;
+  storage::EncodedPage page_;
   storage::WatchProgress progress_;
 };
 

@@ -4,7 +4,9 @@
 #include <utility>
 
 #include "client/common/mutex.h"
+#include "storage/state/cursor_series.h"
 #include "storage/state/db/state_reader.h"
+#include "storage/state/skip_limit.h"
 #include "storage/state/stored_record.h"
 
 namespace quorate::storage {
@@ -28,6 +30,17 @@ const Memtable::Version* FindInLayers(const MemtableLayers::Stack& stack, Family
     if (const auto* const version = (*layer)[family].Get(name, stack.at.index)) return version;
   }
   return nullptr;
+}
+
+// An iterator keeps the family, the order and the skip limit with which it was opened.
+SpareIterator* SpareOfSeries(const DatabaseView& view, Family family, KeyOrder order) {
+  const SkipLimit* const limit = SkipLimit::Current();
+  const bool limited = limit != nullptr && limit->max_per_cursor() != SkipLimit::kOnlyCount;
+  if (family != Family::kRows || order.descending || limited) return nullptr;
+  std::shared_ptr<SpareIterator>* const spare = CursorSeries::SpareOf(view);
+  if (spare == nullptr) return nullptr;
+  if (*spare == nullptr) *spare = std::make_shared<SpareIterator>();
+  return spare->get();
 }
 
 }  // namespace
@@ -80,7 +93,8 @@ Result<std::unique_ptr<Cursor>> DatabaseView::NewOrderedCursor(KeyOrder order, F
   std::optional<MemtableLayers::Stack> stack = view_.stack();
   if (!stack) return FailExpired();
   auto cursor = std::make_unique<MergedCursor>(std::move(*stack), *engine_, family, read_options_,
-                                               first, last, order);
+                                               first, last, order, /*empty_spans=*/nullptr,
+                                               SpareOfSeries(*this, family, order));
   if (family == Family::kRecords) cursor->UseCache(cache_.get());
   return cursor;
 }

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "raft/injected_bugs.h"
+#include "storage/state/cursor_series.h"
 #include "storage/state/env/overlapped_reads.h"
 #include "storage/state/history/read_history.h"
 #include "storage/state/watch/page_builder.h"
@@ -78,7 +79,7 @@ class UpcomingChanges {
 class RowPage {
  public:
   RowPage(const ReadableState& state, const WatchedRange& range, raft::Index through,
-          wire::WatchPage& page, const PageLimits& limits)
+          EncodedPage& page, const PageLimits& limits)
       : state_(state), page_(page), through_(through), builder_(range, limits, through, page) {}
 
   // Abandons the page and returns the entries of the range, if a search by key has found them.
@@ -120,9 +121,9 @@ class RowPage {
   Result<WatchProgress> Finish() const {
     if (!status_) return Forward(status_);
     WatchProgress progress = builder_.progress();
-    if (page_.partial()) progress.position = last_.number;
+    if (page_.partial) progress.position = last_.number;
     QUORATE_INJECTED_BUG(kEarlyProgress) {
-      if (!page_.partial()) progress.next = through_;
+      if (!page_.partial) progress.next = through_;
     }
     return progress;
   }
@@ -130,7 +131,7 @@ class RowPage {
  private:
   // The number of the change matters only if the page ends within it.
   Status ReadOnlyChange(raft::Index index, std::string_view key) {
-    if (Offer({.index = index}, key) || !page_.partial()) return {};
+    if (Offer({.index = index}, key) || !page_.partial) return {};
     return ForEachChange(state_, last_, [&](ChangePosition at, std::string_view changed) {
       last_ = at;
       return changed != key;
@@ -191,7 +192,7 @@ class RowPage {
   }
 
   const ReadableState& state_;
-  wire::WatchPage& page_;
+  EncodedPage& page_;
   const raft::Index through_;
   PageBuilder builder_;
   ChangePosition last_;                      // of the last offer
@@ -204,8 +205,9 @@ class RowPage {
 }  // namespace
 
 Result<WatchProgress> FillPageFromRows(const ReadableState& state, const WatchedRange& range,
-                                       raft::Index after, raft::Index through,
-                                       wire::WatchPage& page, const PageLimits& limits) {
+                                       raft::Index after, raft::Index through, EncodedPage& page,
+                                       const PageLimits& limits) {
+  const CursorSeries series;
   RowPage scanned(state, range, std::max(after, through), page, limits);
   const Result<std::optional<ChangedEntries>> searched = scanned.Scan(after);
   if (!searched) return Forward(searched);

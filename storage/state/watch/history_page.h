@@ -12,7 +12,7 @@ namespace quorate::storage {
 
 // The history must cover the range, and hold all changes after `after`.
 Result<WatchProgress> FillPageFromRows(const ReadableState& state, const WatchedRange& range,
-                                       raft::Index after, raft::Index through,
-                                       wire::WatchPage& page, const PageLimits& limits);
+                                       raft::Index after, raft::Index through, EncodedPage& page,
+                                       const PageLimits& limits);
 
 }  // namespace quorate::storage

@@ -30,37 +30,16 @@ std::size_t PreviousBytes(const KeyChange& change) {
   return change.previous.value_or("").size();
 }
 
-void FillMeta(const RecordMeta& meta, wire::RecordMeta& out) {
-  out.set_mod_index(meta.mod_index);
-  out.set_create_index(meta.create_index);
-  out.set_version(meta.version);
-  out.set_lease(meta.lease);
-}
-
-wire::WatchPage::Change& AppendChangeTo(wire::WatchPage& page, const KeyChange& change) {
-  wire::WatchPage::Change& out = *page.add_changes();
-  out.set_key(change.key.data(), change.key.size());
-  out.set_index(change.index);
-  return out;
-}
-
-void FillCurrent(const KeyChange& change, wire::WatchPage::Change& out) {
-  out.set_deleted(!change.value);
-  if (change.value) out.set_value(change.value->data(), change.value->size());
-  if (change.record) FillMeta(*change.record, *out.mutable_record());
-}
-
 }  // namespace
 
 PageBuilder::PageBuilder(const WatchedRange& range, const PageLimits& limits, raft::Index through,
-                         wire::WatchPage& page)
+                         EncodedPage& page)
     : range_(range),
       limits_(limits),
       page_(page),
       skip_(range.partial.value_or(SkippedChanges())),
       progress_{.next = through} {
   page_.Clear();
-  page_.set_skipped(skip_.count);
 }
 
 WatchProgress PageBuilder::progress() const {
@@ -82,7 +61,7 @@ PageBuilder::Step PageBuilder::Offer(raft::Index index, std::string_view key) {
       return Step::kStop;
     }
     entry_ = index;
-    changes_before_ = page_.changes_size();
+    before_entry_ = page_.size();
     entry_bytes_ = 0;
   }
   ++scanned_;
@@ -91,13 +70,13 @@ PageBuilder::Step PageBuilder::Offer(raft::Index index, std::string_view key) {
     --skip_.count;
     return Step::kSkip;
   }
-  if (range_.partial && read_bytes_ >= limits_.read_bytes && !page_.changes().empty()) {
+  if (range_.partial && read_bytes_ >= limits_.read_bytes && !page_.empty()) {
     EndWithinEntry();
     return Step::kStop;
   }
-  if (static_cast<std::size_t>(page_.changes_size() - changes_before_) >= limits_.entry_changes) {
+  if (page_.size().changes - before_entry_.changes >= limits_.entry_changes) {
     EndBeforeEntry();
-    progress_.deferred = page_.changes().empty();
+    progress_.deferred = page_.empty();
     return Step::kStop;
   }
   return Step::kAdd;
@@ -114,7 +93,7 @@ bool PageBuilder::WantsPrevious(const KeyChange& change) const {
     return entry_bytes_ < kEntryBytesWithPrevious &&
            PreviousBytes(change) <= kMaxOptionalPreviousBytes;
   }
-  const bool received = skip_.has_previous && entry_ == skip_.entry && page_.changes().empty();
+  const bool received = skip_.has_previous && entry_ == skip_.entry && page_.empty();
   return !received;
 }
 
@@ -129,47 +108,39 @@ bool PageBuilder::Add(const KeyChange& change) {
   const std::size_t bytes = with_previous ? both_bytes : current_bytes;
   if (entry_bytes_ + bytes > limits_.entry_bytes) {
     // The first change of a partial page is never postponed, so that every page makes progress.
-    const bool first = range_.partial && page_.changes().empty();
-    if (first && with_previous) AddPreviousOnly(change);
+    const bool first = range_.partial && page_.empty();
+    if (first && with_previous) Append(change, EncodedPage::Values::kPrevious);
     if (!first || with_previous) {
       EndWithinEntry();
       return false;
     }
   }
-  wire::WatchPage::Change& out = AppendChangeTo(page_, change);
-  FillCurrent(change, out);
-  if (with_previous) FillPrevious(change, out);
+  Append(change, with_previous ? EncodedPage::Values::kBoth : EncodedPage::Values::kCurrent);
   entry_bytes_ += bytes;
   page_bytes_ += bytes;
   return true;
 }
 
-void PageBuilder::FillPrevious(const KeyChange& change, wire::WatchPage::Change& out) {
-  if (change.unread_previous != nullptr)
+void PageBuilder::Append(const KeyChange& change, EncodedPage::Values values) {
+  if (change.unread_previous != nullptr && values != EncodedPage::Values::kCurrent)
     unread_.push_back(change.unread_previous->shared_from_this());
-  if (change.previous) out.set_previous(change.previous->data(), change.previous->size());
-  if (change.previous_record) FillMeta(*change.previous_record, *out.mutable_previous_record());
-}
-
-void PageBuilder::AddPreviousOnly(const KeyChange& change) {
-  wire::WatchPage::Change& out = AppendChangeTo(page_, change);
-  out.set_previous_only(true);
-  FillPrevious(change, out);
+  page_.Append(change, values);
 }
 
 // Only the first entry of a page may be partial. A later one moves to the next page.
 void PageBuilder::EndWithinEntry() {
-  if (changes_before_ == 0 && range_.partial) {
+  if (before_entry_.changes == 0 && range_.partial) {
     progress_.next = entry_ - 1;
-    return page_.set_partial(true);
+    page_.partial = true;
+    return;
   }
-  if (changes_before_ == 0) progress_.compacted_through = entry_;
+  if (before_entry_.changes == 0) progress_.compacted_through = entry_;
   EndBeforeEntry();
 }
 
 void PageBuilder::EndBeforeEntry() {
   progress_.next = entry_ - 1;
-  page_.mutable_changes()->DeleteSubrange(changes_before_, page_.changes_size() - changes_before_);
+  page_.Truncate(before_entry_);
 }
 
 }  // namespace quorate::storage

@@ -16,7 +16,7 @@ class PageBuilder {
 
   // Clears `page`. The page reaches `through` unless a limit ends it earlier.
   PageBuilder(const WatchedRange& range, const PageLimits& limits, raft::Index through,
-              wire::WatchPage& page);
+              EncodedPage& page);
 
   // Tells the builder that the source leaves out the skipped changes itself.
   void OmitSkipped() { skip_.count = 0; }
@@ -39,7 +39,7 @@ class PageBuilder {
   // So few of the changes were in the range that a search by key is likely to be faster.
   bool IsSparse() const {
     return scanned_ >= limits_.scanned_before_search &&
-           scanned_ >= kSparseRatio * static_cast<std::size_t>(page_.changes_size());
+           scanned_ >= kSparseRatio * page_.size().changes;
   }
   WatchProgress progress() const;
   // The previous values that the page lacks. It must be built again once they are loaded.
@@ -50,20 +50,19 @@ class PageBuilder {
 
   bool IsFull() const;
   bool WantsPrevious(const KeyChange& change) const;
-  void FillPrevious(const KeyChange& change, wire::WatchPage::Change& out);
-  void AddPreviousOnly(const KeyChange& change);
+  void Append(const KeyChange& change, EncodedPage::Values values);
   void EndWithinEntry();
   void EndBeforeEntry();
 
   const WatchedRange range_;
   const PageLimits limits_;
-  wire::WatchPage& page_;
+  EncodedPage& page_;
   SkippedChanges skip_;  // what is left to skip
   WatchProgress progress_;
   DeferredValue::List unread_;
 
-  raft::Index entry_ = 0;   // of the last offer
-  int changes_before_ = 0;  // in the page, from earlier entries
+  raft::Index entry_ = 0;           // of the last offer
+  EncodedPage::Size before_entry_;  // the part of the page from earlier entries
   std::size_t entry_bytes_ = 0;
   std::size_t page_bytes_ = 0;
   std::size_t read_bytes_ = 0;

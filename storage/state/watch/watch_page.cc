@@ -13,7 +13,7 @@ namespace {
 
 // Sets `unread` if the page needs the disk.
 WatchProgress FillFromLog(const ChangeLog& changes, const WatchedRange& range, raft::Index after,
-                          raft::Index through, wire::WatchPage& page, const PageLimits& limits,
+                          raft::Index through, EncodedPage& page, const PageLimits& limits,
                           ChangeIndex* index, DeferredValue::List& unread) {
   const raft::Index end = std::max(after, through);
   QUORATE_INJECTED_BUG(kWatchTwice) {
@@ -24,9 +24,8 @@ WatchProgress FillFromLog(const ChangeLog& changes, const WatchedRange& range, r
   const bool known = changes.compacted_through() <= after &&
                      (index != nullptr ? index->Offer(changes, after, through, builder)
                                        : changes.ForEach(after, through, take));
-  if (known && (builder.unread().empty() || page.changes().empty())) return builder.progress();
-  page.clear_changes();
-  page.clear_partial();
+  if (known && (builder.unread().empty() || page.empty())) return builder.progress();
+  page.Clear();
   if (known) {
     unread = builder.unread();
     return {.next = after, .needs_disk = true, .scanned = builder.scanned()};
@@ -38,7 +37,7 @@ WatchProgress FillFromLog(const ChangeLog& changes, const WatchedRange& range, r
 }  // namespace
 
 WatchProgress FillPage(const ChangeLog& changes, const WatchedRange& range, raft::Index after,
-                       raft::Index through, wire::WatchPage& page, const PageLimits& limits,
+                       raft::Index through, EncodedPage& page, const PageLimits& limits,
                        ChangeIndex* index) {
   DeferredValue::List unread;
   return FillFromLog(changes, range, after, through, page, limits, index, unread);
@@ -46,7 +45,7 @@ WatchProgress FillPage(const ChangeLog& changes, const WatchedRange& range, raft
 
 Result<WatchProgress> FillDurablePage(const ChangeLog& changes, const ReadableState& state,
                                       const WatchedRange& range, raft::Index after,
-                                      raft::Index through, wire::WatchPage& page,
+                                      raft::Index through, EncodedPage& page,
                                       const PageLimits& limits) {
   DeferredValue::List unread;
   WatchProgress recent = FillFromLog(changes, range, after, through, page, limits, nullptr, unread);
@@ -72,7 +71,7 @@ Result<WatchProgress> FillDurablePage(const ChangeLog& changes, const ReadableSt
 }
 
 WatchProgress WatchPageCache::Fill(const ChangeLog& changes, const WatchedRange& range,
-                                   raft::Index after, raft::Index through, wire::WatchPage& page,
+                                   raft::Index after, raft::Index through, EncodedPage& page,
                                    std::size_t entry_changes) {
   const auto request = std::tie(after, through, range.first, range.last, range.with_previous,
                                 range.partial, range.allow_split, entry_changes);
@@ -91,8 +90,7 @@ WatchProgress WatchPageCache::Fill(const ChangeLog& changes, const WatchedRange&
   }
   request_.emplace(after, through, range.first, range.last, range.with_previous, range.partial,
                    range.allow_split, entry_changes);
-  // The copy is a new message, because a reused one keeps the largest buffer of each of its fields.
-  wire::WatchPage(page).Swap(&page_);
+  page_ = page;
   return progress_;
 }
 

@@ -12,10 +12,10 @@
 
 #include "base/result.h"
 #include "client/proto/limits.h"
-#include "client/proto/wire.pb.h"
 #include "raft/types.h"
 #include "storage/state/watch/change_index.h"
 #include "storage/state/watch/change_log.h"
+#include "storage/state/watch/encoded_page.h"
 
 namespace quorate::storage {
 
@@ -45,7 +45,8 @@ struct WatchedRange {
 
 // The defaults fill at most one frame. A page makes progress with any limits but the last.
 struct PageLimits {
-  std::size_t page_bytes = 256 << 10;  // a page ends with the entry that reaches this size
+  // A page ends with the entry that reaches this size.
+  std::size_t page_bytes = EncodedPage::kFullBytes;
   // An entry that changed more than this continues in the next page.
   std::size_t entry_bytes = wire::kMaxStoredValueBytes + (192 << 10);
   // A page ends with the entry that reaches this number of changes, inside or outside the range.
@@ -78,7 +79,7 @@ struct WatchProgress {
 // holds as many whole entries as fit, or else a part of the first one. With an `index`, it skips
 // most changes of other keys. Without one, it is thread-safe.
 WatchProgress FillPage(const ChangeLog& changes, const WatchedRange& range, raft::Index after,
-                       raft::Index through, wire::WatchPage& page, const PageLimits& limits = {},
+                       raft::Index through, EncodedPage& page, const PageLimits& limits = {},
                        ChangeIndex* index = nullptr);
 
 // Like FillPage(), but reads previous values, and the history rows of `state` if the log has
@@ -86,7 +87,7 @@ WatchProgress FillPage(const ChangeLog& changes, const WatchedRange& range, raft
 // counts as forgotten. `through` must not exceed the index of `state`. May wait for the disk.
 Result<WatchProgress> FillDurablePage(const ChangeLog& changes, const ReadableState& state,
                                       const WatchedRange& range, raft::Index after,
-                                      raft::Index through, wire::WatchPage& page,
+                                      raft::Index through, EncodedPage& page,
                                       const PageLimits& limits = {});
 
 // Remembers the last page, because many watchers of one range are served in succession. If each one
@@ -96,7 +97,7 @@ class WatchPageCache {
  public:
   // Like FillPage(), but reuses the previous page if the arguments are the same.
   WatchProgress Fill(const ChangeLog& changes, const WatchedRange& range, raft::Index after,
-                     raft::Index through, wire::WatchPage& page,
+                     raft::Index through, EncodedPage& page,
                      std::size_t entry_changes = PageLimits().entry_changes);
 
  private:
@@ -105,7 +106,7 @@ class WatchPageCache {
 
   std::optional<Request> request_;
   WatchProgress progress_;
-  wire::WatchPage page_;
+  EncodedPage page_;
   ChangeIndex index_;
 };
 

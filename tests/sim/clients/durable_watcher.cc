@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "tests/sim/state/model_keys.h"
+#include "tests/support/parsed_pages.h"
 
 namespace quorate::sim {
 namespace {

@@ -5,6 +5,7 @@
 
 #include "raft/configuration.h"
 #include "storage/state/watch/watch_page.h"
+#include "tests/support/parsed_pages.h"
 
 namespace quorate::sim {
 namespace {

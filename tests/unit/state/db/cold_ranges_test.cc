@@ -22,6 +22,7 @@
 #include "storage/state/db/engine.h"
 #include "storage/state/state_digest.h"
 #include "storage/state/watch/history_page.h"
+#include "tests/support/parsed_pages.h"
 #include "tests/unit/state/range_command_test.h"
 
 namespace quorate::storage::range_commands::cold_ranges_test {

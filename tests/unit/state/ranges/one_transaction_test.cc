@@ -1,5 +1,6 @@
 // From feature::kOneTransaction on, a range transaction does all that a plain one does.
 #include "storage/state/watch/watch_page.h"
+#include "tests/support/parsed_pages.h"
 #include "tests/unit/state/range_command_test.h"
 
 namespace quorate::storage::range_commands::one_transaction_test {

@@ -17,6 +17,7 @@
 #include "storage/state/history/read_history.h"
 #include "storage/state/watch/saved_changes.h"
 #include "storage/state/watch/watch_page.h"
+#include "tests/support/parsed_pages.h"
 #include "tests/support/storage_test_util.h"
 #include "tests/unit/state/range_command_test.h"
 

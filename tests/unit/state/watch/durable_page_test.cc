@@ -12,6 +12,7 @@
 #include "storage/state/counting_state.h"
 #include "storage/state/watch/saved_changes.h"
 #include "storage/state/watch/watch_page.h"
+#include "tests/support/parsed_pages.h"
 #include "tests/unit/state/storage_command_test.h"
 
 namespace quorate::storage::durable_page_test {

@@ -10,6 +10,7 @@
 
 #include "storage/state/watch/change_log.h"
 #include "storage/state/watch/saved_changes.h"
+#include "tests/support/parsed_pages.h"
 
 namespace quorate::storage::watch_page_test {
 namespace {
@@ -24,6 +25,14 @@ std::vector<std::string> Told(const wire::WatchPage& page) {
 }
 
 using Lines = std::vector<std::string>;
+
+WatchProgress Fill(WatchPageCache& cache, const ChangeLog& log, const WatchedRange& range,
+                   raft::Index after, raft::Index through, wire::WatchPage& page,
+                   std::size_t entry_changes = PageLimits().entry_changes) {
+  return FillAndParse(page, [&](EncodedPage& out) {
+    return cache.Fill(log, range, after, through, out, entry_changes);
+  });
+}
 
 TEST(ChangeLog, ReturnsEachChangeOfTheRangeInOrder) {
   ChangeLog log(10, 1 << 20);
@@ -50,7 +59,7 @@ TEST(WatchPageCache, ReusesAPageOnlyForTheSameRequest) {
   const auto told = [&](const ChangeLog& changes, const WatchedRange& range, raft::Index after,
                         raft::Index through) {
     wire::WatchPage page;
-    EXPECT_EQ(last.Fill(changes, range, after, through, page).next, through);
+    EXPECT_EQ(Fill(last, changes, range, after, through, page).next, through);
     Lines lines = Told(page);
     if (page.changes_size() > 0 && page.changes(0).has_previous()) lines.emplace_back("previous");
     return lines;
@@ -72,19 +81,19 @@ TEST(WatchPageCache, DefersAnEntryThatExceedsTheAllowanceWithinTheRange) {
   for (const char* key : {"a", "b", "c"}) log.Add({2, key, std::nullopt, "1"});
   WatchPageCache cache;
   wire::WatchPage page;
-  const WatchProgress before = cache.Fill(log, {}, 0, 2, page, 2);
+  const WatchProgress before = Fill(cache, log, {}, 0, 2, page, 2);
   EXPECT_EQ(Told(page), Lines{"1 put a"});
   EXPECT_TRUE(before.next == 1 && !before.deferred);
 
   const WatchedRange in_parts{.first = "", .last = "", .partial = SkippedChanges{.entry = 2}};
   for (const WatchedRange& range : {WatchedRange(), in_parts}) {
-    const WatchProgress at_entry = cache.Fill(log, range, 1, 2, page, 2);
+    const WatchProgress at_entry = Fill(cache, log, range, 1, 2, page, 2);
     EXPECT_TRUE(at_entry.deferred && at_entry.compacted_through == 0);
     EXPECT_TRUE(page.changes().empty() && !page.partial());
-    EXPECT_FALSE(cache.Fill(log, range, 1, 2, page).deferred);
+    EXPECT_FALSE(Fill(cache, log, range, 1, 2, page).deferred);
     EXPECT_EQ(page.changes_size(), 3);
   }
-  EXPECT_EQ(cache.Fill(log, {"b", ""}, 1, 2, page, 2).next, 2U);
+  EXPECT_EQ(Fill(cache, log, {"b", ""}, 1, 2, page, 2).next, 2U);
   EXPECT_EQ(Told(page), (Lines{"2 del b", "2 del c"}));
 }
 
@@ -205,10 +214,9 @@ TEST(ChangeLog, AnEntryContinuesInTheNextPageIfTheWatcherAllowsIt) {
   for (raft::Index at = 0; at < 3;) {
     wire::WatchPage page;
     const WatchedRange range{"b", "c", true, SkippedChanges{at + 1, skip}};
-    const WatchProgress told = cache.Fill(log, range, at, 3, page);
+    const WatchProgress told = Fill(cache, log, range, at, 3, page);
     ASSERT_EQ(told.compacted_through, 0U);
     ASSERT_EQ(page.changes_size(), 1);
-    EXPECT_EQ(page.skipped(), skip);
     EXPECT_EQ(page.changes(0).has_previous(), page.changes(0).index() == 2);
     lines.push_back(Told(page)[0] + (page.partial() ? " ..." : ""));
     skip = page.partial() ? skip + 1 : 0;
