@@ -27,15 +27,6 @@ bool IsIncomplete(const Interest& interest, const KeyChange& change) {
   return change.revision < interest.floor || (!change.deleted && !change.record);
 }
 
-Item ItemOf(const std::string& key, std::string value, const RecordMeta& record) {
-  return {.key = key,
-          .value = std::move(value),
-          .revision = record.revision,
-          .create_revision = record.create_revision,
-          .version = record.version,
-          .lease = record.lease};
-}
-
 }  // namespace
 
 bool Contains(const Range& outer, const Range& inner) {
@@ -53,9 +44,8 @@ void ChangeWindow::Append(ChangePage page, memory::Charge charge) {
   std::size_t total = memory_.bytes();
   for (KeyChange& change : page.changes) {
     if (change.revision <= through_) continue;
-    const std::size_t bytes = MemoryOfChange(change);
-    entries_.push_back({.change = std::move(change), .bytes = bytes});
-    total += bytes;
+    total += MemoryOfChange(change);
+    entries_.push_back({std::move(change)});
   }
   memory_.Merge(std::move(charge));
   memory_.Resize(total);
@@ -67,28 +57,10 @@ void ChangeWindow::Trim(std::size_t bytes) {
   while (!entries_.empty() &&
          (memory_.bytes() > bytes || entries_.front().change.revision == after_)) {
     after_ = entries_.front().change.revision;
-    memory_.Resize(memory_.bytes() - entries_.front().bytes);
+    memory_.Resize(memory_.bytes() - MemoryOfChange(entries_.front().change));
     by_key_.erase({entries_.front().change.key, dropped_++});
     entries_.pop_front();
   }
-}
-
-// Protobuf messages can be concatenated, so prev_kv is a suffix that a watch can leave out.
-void ChangeWindow::Encode(Entry& entry) const {
-  KeyChange& change = entry.change;
-  pb::Event event;
-  if (change.deleted) event.set_type(pb::DELETE);
-  const RecordMeta record = change.record.value_or(RecordMeta{.revision = change.revision});
-  keys_->ToKeyValue(ItemOf(change.key, std::move(change.value), record), *event.mutable_kv());
-  entry.without_previous = event.ByteSizeLong();
-  pb::Event suffix;
-  if (change.previous && change.previous_record) {
-    keys_->ToKeyValue(ItemOf(change.key, std::move(*change.previous), *change.previous_record),
-                      *suffix.mutable_prev_kv());
-  }
-  entry.event.reserve(entry.without_previous + suffix.ByteSizeLong());
-  static_cast<void>(event.AppendToString(&entry.event));
-  static_cast<void>(suffix.AppendToString(&entry.event));
 }
 
 // Returns the offsets of the entries in `range` from offset `first` on, or nothing if the range has
@@ -139,14 +111,14 @@ Selection ChangeWindow::Select(const Interest& interest, std::uint64_t position,
       Entry& entry = entries_[*offset];
       if (!Selects(interest, entry.change)) continue;
       if (IsIncomplete(interest, entry.change)) selection.incomplete = true;
-      if (entry.event.empty()) Encode(entry);
+      if (entry.frame.bytes.empty())
+        entry.frame = EventFrame::Of(entry.change, keys_->ToEtcd(entry.change.key));
       const bool with_previous = interest.previous && revision > floor;
-      const std::size_t size = with_previous ? entry.event.size() : entry.without_previous;
-      selection.events.emplace_back(entry.event.data(), size);
-      bytes += size;
+      bytes += selection.events.emplace_back(entry.change, entry.frame, with_previous).size();
     }
     if (selection.incomplete || (earlier_events > 0 && bytes > kEventBytesPerMessage)) {
-      selection.events.resize(earlier_events);
+      selection.events.erase(selection.events.begin() + static_cast<std::ptrdiff_t>(earlier_events),
+                             selection.events.end());
       selection.through = revision - 1;
       break;
     }

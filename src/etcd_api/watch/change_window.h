@@ -16,6 +16,7 @@
 #include "quorate/read.h"
 #include "quorate/watch.h"
 #include "src/etcd_api/rpc/key_space.h"
+#include "src/etcd_api/watch/event.h"
 #include "src/memory/account.h"
 
 namespace quorate::etcd_api::watch {
@@ -39,7 +40,7 @@ struct Interest {
 
 // The events of whole revisions for one message.
 struct Selection {
-  std::vector<std::string_view> events{};  // serialized, and valid until the window changes
+  std::vector<Event> events{};  // valid until the window changes
   std::size_t bytes = 0;
   std::uint64_t through = 0;     // the watch has no other event up to this revision
   std::uint64_t last_event = 0;  // its revision; 0 if there are no events
@@ -84,16 +85,13 @@ class ChangeWindow {
 
  private:
   struct Entry {
-    KeyChange change;  // its values move into `event`
-    std::size_t bytes = 0;
-    std::string event{};               // empty until a watch needs it
-    std::size_t without_previous = 0;  // this prefix of `event` omits prev_kv
+    KeyChange change;
+    EventFrame frame{};  // empty until a watch needs it
   };
 
   std::optional<std::vector<std::size_t>> LookUp(const Range& range, std::size_t first,
                                                  std::size_t max_keys);
   std::vector<std::size_t> Candidates(const Range& range, std::uint64_t start);
-  void Encode(Entry& entry) const;
 
   const std::shared_ptr<const KeySpace> keys_;
   const Range range_;

@@ -3,8 +3,7 @@
 #include <algorithm>
 #include <string>
 
-#include "base/varint.h"
-#include "client/proto/field_tags.h"
+#include "client/proto/field_writer.h"
 #include "src/etcd_api/watch/change_window.h"
 
 namespace quorate::etcd_api::watch {
@@ -19,14 +18,8 @@ constexpr std::size_t kShortMessageBytes = 2 << 10;
 // Many clients never cancel a compacted watch, so a stream remembers only 8 KiB of their ids.
 constexpr std::size_t kMaxCompactedIds = 1024;
 
-void AppendEventField(std::string_view event, std::string& message) {
-  storage::AppendVarints(message, wire::BytesTag(pb::WatchResponse::kEventsFieldNumber),
-                         event.size());
-  message.append(event);
-}
-
 // Returns the number of events for the next fragment, which is at least one.
-std::size_t FragmentLength(std::span<const std::string_view> events) {
+std::size_t FragmentLength(std::span<const Event> events) {
   std::size_t count = 1;
   for (std::size_t bytes = events.front().size(); count < events.size(); ++count) {
     bytes += events[count].size();
@@ -37,12 +30,12 @@ std::size_t FragmentLength(std::span<const std::string_view> events) {
 
 }  // namespace
 
-std::size_t Responder::MemoryFor(std::span<const std::string_view> events, bool fragments) const {
+std::size_t Responder::MemoryFor(std::span<const Event> events, bool fragments) const {
   std::size_t total = 0;
   while (!events.empty()) {
     const std::size_t count = fragments ? FragmentLength(events) : events.size();
     std::size_t bytes = count * kEventOverheadBytes;
-    for (const std::string_view event : events.first(count)) bytes += event.size();
+    for (const Event& event : events.first(count)) bytes += event.size();
     if (bytes > kShortMessageBytes) total += exchange_->call->MemoryToSend(bytes);
     events = events.subspan(count);
   }
@@ -62,13 +55,18 @@ pb::WatchResponse& Responder::Begin(std::int64_t id, std::uint64_t revision) {
   return response_;
 }
 
-void Responder::Send(std::span<const std::string_view> events, memory::Charge reserved) {
+void Responder::Send(std::span<const Event> events, memory::Charge reserved) {
   std::size_t bytes = response_.ByteSizeLong();
-  for (const std::string_view event : events) bytes += kMaxEventHeadBytes + event.size();
+  for (const Event& event : events) bytes += kMaxEventHeadBytes + event.size();
   std::string message;
   message.reserve(bytes);
   static_cast<void>(response_.AppendToString(&message));
-  for (const std::string_view event : events) AppendEventField(event, message);
+  wire::AppendFields(message, [&](auto& out) {
+    for (const Event& event : events) {
+      out.Head(pb::WatchResponse::kEventsFieldNumber, event.size());
+      event.WriteTo(out.sink);
+    }
+  });
   exchange_->call->Send({std::move(message), std::move(reserved)});
 }
 
@@ -111,17 +109,16 @@ void Responder::Progress(std::int64_t id, std::uint64_t revision) {
   Send();
 }
 
-void Responder::Events(std::int64_t id, std::uint64_t revision,
-                       std::span<const std::string_view> events, bool fragments,
-                       memory::Charge reserved) {
+void Responder::Events(std::int64_t id, std::uint64_t revision, std::span<const Event> events,
+                       bool fragments, memory::Charge reserved) {
   if (events.empty()) return;
   if (fragments) return Part(id, revision, events, /*last=*/true, std::move(reserved));
   Begin(id, revision);
   Send(events, std::move(reserved));
 }
 
-void Responder::Part(std::int64_t id, std::uint64_t revision,
-                     std::span<const std::string_view> events, bool last, memory::Charge reserved) {
+void Responder::Part(std::int64_t id, std::uint64_t revision, std::span<const Event> events,
+                     bool last, memory::Charge reserved) {
   // A filter may leave no event for the response that completes the earlier fragments.
   if (events.empty() && last && response_.fragment()) return Progress(id, revision);
   while (!events.empty()) {

@@ -10,6 +10,7 @@
 
 #include "src/etcd_api/proto/etcd.pb.h"
 #include "src/etcd_api/rpc/exchange.h"
+#include "src/etcd_api/watch/event.h"
 
 namespace quorate::etcd_api::watch {
 
@@ -31,7 +32,7 @@ class Responder {
   const std::shared_ptr<memory::Account>& memory() const { return exchange_->call->memory(); }
   boost::asio::io_context& loop() const { return exchange_->node.loop; }
   // The reservation that Events() or Part() needs, which is 0 for a short message.
-  std::size_t MemoryFor(std::span<const std::string_view> events, bool fragments) const;
+  std::size_t MemoryFor(std::span<const Event> events, bool fragments) const;
   // The highest revision in a header so far. Clients resume from headers, so progress must not
   // report less.
   std::uint64_t highest() const { return highest_; }
@@ -44,17 +45,17 @@ class Responder {
   void ConfirmIfCompacted(std::int64_t id);
   void Progress(std::int64_t id, std::uint64_t revision);
   // Sends one message, or consecutive fragments if they are allowed and the events are large.
-  void Events(std::int64_t id, std::uint64_t revision, std::span<const std::string_view> events,
+  void Events(std::int64_t id, std::uint64_t revision, std::span<const Event> events,
               bool fragments, memory::Charge reserved);
   // Sends some events of a revision as fragments. No other response may precede the `last` part.
-  void Part(std::int64_t id, std::uint64_t revision, std::span<const std::string_view> events,
-            bool last, memory::Charge reserved);
+  void Part(std::int64_t id, std::uint64_t revision, std::span<const Event> events, bool last,
+            memory::Charge reserved);
   // Ends the call, so that the client resumes its watches on a new one.
   void Abort(const Error& error);
 
  private:
   pb::WatchResponse& Begin(std::int64_t id, std::uint64_t revision);
-  void Send(std::span<const std::string_view> events = {}, memory::Charge reserved = {});
+  void Send(std::span<const Event> events = {}, memory::Charge reserved = {});
 
   const ExchangePtr exchange_;
   std::uint64_t highest_ = 0;

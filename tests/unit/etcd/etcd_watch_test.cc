@@ -10,6 +10,7 @@
 #include <string>
 #include <vector>
 
+#include "client/proto/field_writer.h"
 #include "src/etcd_api/watch/page_memory.h"
 #include "src/etcd_api/watch/stream.h"
 #include "tests/unit/etcd/fake_watch_port.h"
@@ -402,6 +403,40 @@ TEST(EtcdWatch, AWatchEndsIfOtherClientsHoldTheQuota) {
   EXPECT_FALSE(port.call->ended());
 }
 
+TEST(EtcdWatch, AnEventHasTheGeneratedEncoding) {
+  const auto fill = [](pb::KeyValue& to, const std::string& value, const RecordMeta& record) {
+    KeySpace("p/").ToKeyValue({.key = "p/k",
+                               .value = value,
+                               .revision = record.revision,
+                               .create_revision = record.create_revision,
+                               .version = record.version,
+                               .lease = record.lease},
+                              to);
+  };
+  const RecordMeta record{std::uint64_t{1} << 52, 128, 1, ~std::uint64_t{0}};
+  const RecordMeta before{127, 5, 300, 9};
+  for (std::size_t size = 0; size < 600; ++size) {
+    const bool deleted = size % 3 == 1;
+    const bool with_previous = size % 2 == 0;
+    const std::string previous(size / 2, 'o');
+    const KeyChange change{"p/k",    record.revision,
+                           deleted,  std::string(deleted ? 0 : size, 'v'),
+                           previous, deleted ? std::nullopt : std::optional(record),
+                           before};
+    pb::Event expected;
+    if (deleted) expected.set_type(pb::DELETE);
+    fill(*expected.mutable_kv(), change.value,
+         deleted ? RecordMeta{.revision = record.revision} : record);
+    if (with_previous) fill(*expected.mutable_prev_kv(), previous, before);
+    const auto frame = watch::EventFrame::Of(change, "k");
+    const watch::Event event(change, frame, with_previous);
+    std::string bytes;
+    wire::AppendFields(bytes, [&](auto& out) { event.WriteTo(out.sink); });
+    ASSERT_EQ(bytes, expected.SerializeAsString());
+    ASSERT_EQ(event.size(), bytes.size());
+  }
+}
+
 TEST(EtcdWatch, ANarrowWatchLooksItsKeysUpInALargeWindow) {
   FakeSource source;
   watch::ChangeWindow window(std::make_shared<KeySpace>("p/"), Range::Prefix("p/"), 10);
@@ -414,9 +449,12 @@ TEST(EtcdWatch, ANarrowWatchLooksItsKeysUpInALargeWindow) {
     const auto selection = window.Select({.range = {"p/500", "p/503"}}, revision - 1, revision);
     EXPECT_EQ(selection.examined, 3U);
     std::string found;
-    for (const std::string_view bytes : selection.events) {
+    for (const watch::Event& selected : selection.events) {
+      std::string bytes;
+      wire::AppendFields(bytes, [&](auto& out) { selected.WriteTo(out.sink); });
+      EXPECT_EQ(bytes.size(), selected.size());
       pb::Event event;
-      ASSERT_TRUE(event.ParseFromString(std::string(bytes)));
+      ASSERT_TRUE(event.ParseFromString(bytes));
       found += event.kv().key() + " ";
       EXPECT_EQ(event.kv().mod_revision(), static_cast<std::int64_t>(revision));
     }
