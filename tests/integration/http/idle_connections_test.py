@@ -14,7 +14,8 @@ BEYOND_TIMEOUT = 65  # seconds
 @unittest.skipUnless(simulated.ACTIVE, "the timeouts take minutes on real time")
 class IdleConnections(unittest.TestCase):
     def setUp(self):
-        self.cluster = Cluster(1, flags=("--max-etcd-connections", str(LIMIT)))
+        # With several threads, any of the connections that have timed out may be closed first.
+        self.cluster = Cluster(1, flags=("--max-etcd-connections", str(LIMIT), "--gateway-threads", "1"))
         self.addCleanup(self.cluster.stop)
         self.cluster.serve_etcd()
         self.cluster.__enter__()
