@@ -50,8 +50,9 @@ class Connections(ThreadsTest):
     def test_the_longest_idle_connection_of_any_thread_makes_room(self):
         watches = [self.watch(self.grpc()) for _ in range(self.LIMIT - 2)]
         younger, older = self.grpc(), self.grpc()
-        older.call("Status")
-        younger.call("Status")
+        for client in (younger, older, younger):
+            client.call("Range", key="key", serializable=True)  # It may begin and end in one turn.
+            self.node.http("/metrics")  # This waits until each thread has ended its turn.
         watches.append(self.watch(self.grpc()))
         self.assertRaises((OSError, EOFError), older.call, "Status")
         watches.append(self.watch(younger))
@@ -175,9 +176,11 @@ class Roles(ThreadsTest):
         for user in users:
             remover.call("UserAdd", name=user, options={"no_password": True})
             first = remover.call("UserGrantRole", user=user, role="old").header.revision
-        removal = remover.start("RoleDelete", role="old")
         pairs = list(zip(granters, users))
-        grants = [client.start("UserGrantRole", user=user, role=role) for role in roles for client, user in pairs]
+        grants = [client.start("UserGrantRole", user=user, role=roles[0]) for client, user in pairs]
+        removal = remover.start("RoleDelete", role="old")
+        remover.call("Status")  # The removal has arrived before the remaining changes.
+        grants += [client.start("UserGrantRole", user=user, role=role) for role in roles[1:] for client, user in pairs]
         last = max(call.result().header.revision for call in grants)
         self.assertLess(removal.result().header.revision, (first + last) / 2)
         self.assertEqual([len(remover.call("UserGet", name=user).roles) for user in users], [len(roles)] * 3)

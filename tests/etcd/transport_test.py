@@ -164,6 +164,7 @@ class FewConnections(EtcdTest):
     def test_limit_and_shutdown(self):
         idle = self.grpc()
         idle.call("Status")
+        self.cluster[1].http("/metrics")  # This waits until each thread has ended its turn.
         watches = [self.watching(), self.watching()]
         self.assertRaises(OSError, idle.call, "Status")
         self.assertRaises(OSError, self.watching)

@@ -65,9 +65,8 @@ class PortConnection {
 
  protected:
   Port& port() const { return port_; }
-  void MarkUsed() { used_ = true; }
   void SetStage(Stage stage) {
-    if (stage == Stage::kBusy) MarkUsed();
+    if (stage == Stage::kBusy) used_ = true;
     if (std::exchange(stage_, stage) != stage) port_.OnStageChanged(*this);
   }
 

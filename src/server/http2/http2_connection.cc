@@ -105,7 +105,8 @@ void Http2Connection::Turn() {
   if (!stream_.socket().is_open()) return;
   turn_pending_ = true;
   if (readable_ && session_.wants_input() && !Read()) return Close();
-  if (session_.has_streams()) MarkUsed();
+  // Even a call that ends in this turn makes the connection the most recently used one.
+  if (session_.has_streams()) SetStage(Stage::kBusy);
   session_.RunStreams();
   if (writable_ && !Write()) return Close();
   if (writable_ && session_.finished()) {
