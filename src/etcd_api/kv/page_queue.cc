@@ -2,6 +2,8 @@
 
 #include <boost/asio/post.hpp>
 #include <cstdint>
+#include <functional>
+#include <string>
 #include <utility>
 
 namespace quorate::etcd_api::kv {
@@ -10,15 +12,9 @@ namespace {
 // The node counts a longer range faster, because it remembers the counts of its parts.
 constexpr std::uint32_t kMaxKeysCountedLocally = 128;
 
-std::optional<ScanPage> TryLocalPage(const PageQueue::Page& page) {
-  const Exchange& exchange = *page.exchange;
-  const auto scan = [&](const ScanOptions& options) {
-    return exchange.reads->TryScan(*exchange.user, page.range, options);
-  };
-  if (!page.options.count_only) return scan(page.options);
-  std::optional<ScanPage> count = scan(ScanOptions(page.options).PageItems(kMaxKeysCountedLocally));
-  if (count && !count->resume.empty()) count.reset();
-  return count;
+std::size_t HashOfRange(const Range& range) {
+  const std::hash<std::string> hash;
+  return 31 * hash(range.first) + hash(range.last);
 }
 
 }  // namespace
@@ -68,5 +64,20 @@ void PageQueue::Finish(Page& page, Result<ScanPage> result) {
   StartWaiting(page.exchange->user.get());
 }
 // NOLINTEND(misc-no-recursion)
+
+std::optional<ScanPage> PageQueue::TryLocalPage(const Page& page) {
+  const Exchange& exchange = *page.exchange;
+  const auto scan = [&](const ScanOptions& options) {
+    return exchange.reads->TryScan(*exchange.user, page.range, options);
+  };
+  if (!page.options.count_only) return scan(page.options);
+  const std::size_t hash = HashOfRange(page.range);
+  std::size_t& long_range = long_ranges_.at(hash % long_ranges_.size());
+  if (long_range == hash) return std::nullopt;
+  std::optional<ScanPage> count = scan(ScanOptions(page.options).PageItems(kMaxKeysCountedLocally));
+  if (!count || count->resume.empty()) return count;
+  long_range = hash;
+  return std::nullopt;
+}
 
 }  // namespace quorate::etcd_api::kv

@@ -3,6 +3,7 @@
 // others wait here, and the port's connections take turns.
 #pragma once
 
+#include <array>
 #include <cstddef>
 #include <map>
 #include <memory>
@@ -39,9 +40,12 @@ class PageQueue : public std::enable_shared_from_this<PageQueue> {
   void StartWaiting(const gateway::UserClient* user);
   void Run(Page page);
   void Finish(Page& page, Result<ScanPage> result);
+  std::optional<ScanPage> TryLocalPage(const Page& page);
 
   const std::size_t running_per_user_;
   std::map<const gateway::UserClient*, Lane> lanes_;  // of the users that have pages
+  // The hashes of ranges that were too long to count on this thread. Clients repeat their counts.
+  std::array<std::size_t, 256> long_ranges_{};
 };
 
 }  // namespace quorate::etcd_api::kv
