@@ -7,6 +7,7 @@ from cluster import wait_until
 from etcd_client import GrpcError, prefix_end
 from etcd_support import EtcdTest
 from kv import history_wire
+from metrics_support import total
 
 DENIED = "rpc error: code = PermissionDenied desc = etcdserver: permission denied"
 
@@ -146,6 +147,37 @@ class Permissions(WatchTest):
         self.assertEqual((response.watch_id, response.canceled, response.cancel_reason), (1, True, DENIED))
         allowed = put(writer, "a/public")
         self.assertEqual(revisions(until_progress(stream)[0]), [allowed])
+
+
+class ChangedPermissions(WatchTest):
+    tls = True
+
+    def test_a_new_watch_has_the_current_revision_and_permissions(self):
+        self.cluster.certify("--clients", "anna")
+        self.cluster.administer("role", "set", "shop", "--grant", "watch:a/")
+        self.cluster.administer("user", "set", "anna", "--roles", "shop")
+        self.cluster.restrict()
+        stream, writer = self.grpc(user="anna").stream("Watch"), self.grpc()
+
+        def create(prefix):
+            written = put(writer, "other")
+            stream.send(create_request=under(prefix))
+            response = stream.receive()
+            self.assertGreaterEqual(response.header.revision, written)
+            if not response.canceled:
+                stream.send(cancel_request={"watch_id": response.watch_id})
+                self.assertTrue(stream.receive().canceled)
+            return response.cancel_reason
+
+        def direct_reads():
+            return total(self.cluster[1], "quorate_direct_reads_total")
+
+        for allowed, denied in (("b/", "a/"), ("a/", "b/")):
+            # The port keeps the permissions only while it reads on its own thread.
+            before = direct_reads()
+            wait_until(lambda: create("c/") == DENIED and direct_reads() >= before + 6, 30, lambda: "no direct reads")
+            self.cluster.administer("role", "set", "shop", "--grant", f"watch:{allowed}")
+            self.assertEqual([create(denied), create(allowed)], [DENIED, ""])
 
 
 class SharedQuota(WatchTest):

@@ -1,6 +1,7 @@
 #include "src/etcd_api/watch/native_source.h"
 
 #include <algorithm>
+#include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <optional>
 #include <utility>
@@ -72,10 +73,19 @@ KeySet WatchableKeys(const Access& access, const User& user) {
 class NativeSource final : public Source, public std::enable_shared_from_this<NativeSource> {
  public:
   NativeSource(const Exchange& exchange, std::chrono::milliseconds bound)
-      : node_(exchange.node), user_(exchange.user), keys_(exchange.keys), bound_(bound) {}
+      : node_(exchange.node),
+        reads_(*exchange.reads),
+        user_(exchange.user),
+        keys_(exchange.keys),
+        bound_(bound) {}
 
   void ReadState(const Cancellation& cancellation, StateCallback done) override {
-    AskForState({cancellation, std::move(done)});
+    // The read may end immediately, but its callback must run later.
+    AskForState(
+        {cancellation, [&loop = node_.loop, done = std::move(done)](Result<ClusterState> state) {
+           boost::asio::post(
+               loop, [done, state = std::move(state)]() mutable { done(std::move(state)); });
+         }});
   }
 
   void NextPage(PageRequest request, PageCallback done) override {
@@ -98,13 +108,14 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
 
   void AskForState(StateRead read) {
     const auto options = ReadOptions().Cancellation(read.cancellation);
-    user_->client.AsyncReadHistory(
-        options, [self = shared_from_this(), asked_at = Clock::now(),
-                  read = std::move(read)](const Result<HistoryPage>& history) mutable {
-          if (!history) return self->OnStateError(history.error(), std::move(read));
-          self->fresh_at_ = std::max(self->fresh_at_, asked_at);
-          self->OnHistory(*history, std::move(read));
-        });
+    reads_.AsyncReadHistory(*user_, user_->client, options,
+                            [self = shared_from_this(), asked_at = Clock::now(),
+                             read = std::move(read)](const Result<HistoryPage>& history) mutable {
+                              if (!history)
+                                return self->OnStateError(history.error(), std::move(read));
+                              self->fresh_at_ = std::max(self->fresh_at_, asked_at);
+                              self->OnHistory(*history, std::move(read));
+                            });
   }
 
   void AskForPage(PageRead read) {
@@ -144,11 +155,11 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
     since = began;
     if (corrupt) return now - began < kMaxCorruptionWait ? std::nullopt : std::optional(error);
     const bool quota = error.cause == ErrorCause::kUserQuota;
-    if (quota && watch_quota_ != 0 && error.want == watch_quota_) {
+    if (quota && permissions_.quota != 0 && error.want == permissions_.quota) {
       if (now - began < kMaxWatchQuotaWait) return std::nullopt;
       return internal::MakeError(ErrorCode::kTooMany, ErrorClass::kFinal,
                                  "other clients of user " + user_->name() + " hold its quota of " +
-                                     std::to_string(watch_quota_) + " watches");
+                                     std::to_string(permissions_.quota) + " watches");
     }
     const bool rate_limited = quota && now - std::max(began, served_at_) >= kMaxRateLimitWait;
     if (!rate_limited && now - began < kMaxOverloadWait) return std::nullopt;
@@ -180,16 +191,28 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
       state.permissions.scopes = {AllKeys()};
       return read.done(std::move(state));
     }
+    const std::optional<std::uint64_t> revision = AccessRevisionAt(history.position());
+    if (revision && revision == permissions_revision_) {
+      state.permissions = permissions_;
+      return read.done(std::move(state));
+    }
     const auto options = CallOptions().Cancellation(read.cancellation);
-    user_->client.AsyncReadAccess(options,
-                                  [self = shared_from_this(), state = std::move(state),
-                                   read = std::move(read)](const Result<Access>& access) mutable {
-                                    if (!access)
-                                      return self->OnStateError(access.error(), std::move(read));
-                                    state.permissions = self->PermissionsOf(*access);
-                                    self->watch_quota_ = state.permissions.quota;
-                                    read.done(std::move(state));
-                                  });
+    user_->client.AsyncReadAccess(
+        options, [self = shared_from_this(), state = std::move(state), revision,
+                  read = std::move(read)](const Result<Access>& access) mutable {
+          if (!access) return self->OnStateError(access.error(), std::move(read));
+          state.permissions = self->permissions_ = self->PermissionsOf(*access);
+          self->permissions_revision_ = revision;
+          read.done(std::move(state));
+        });
+  }
+
+  // The revision of the users and roles in a state that includes `position`, if this thread can
+  // read such a state itself.
+  std::optional<std::uint64_t> AccessRevisionAt(const Token& position) const {
+    if (!reads_.TryReadHistory(*user_, ReadOptions().Level(AtLeast(position)))) return std::nullopt;
+    const std::optional<gateway::ReadIdentity>& identity = user_->identity.verified;
+    return identity ? std::optional(identity->access_revision) : std::nullopt;
   }
 
   Range AllKeys() const {
@@ -247,6 +270,7 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
   }
 
   const Node& node_;
+  gateway::LocalReads& reads_;
   const std::shared_ptr<gateway::UserClient> user_;
   const std::shared_ptr<const KeySpace> keys_;
   const std::chrono::milliseconds bound_;
@@ -254,7 +278,9 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
   Clock::time_point fresh_at_{};
   Clock::time_point avoid_local_until_{};
   Clock::time_point served_at_{};  // of the last page
-  std::uint32_t watch_quota_ = 0;  // as of the last state
+  Permissions permissions_;        // as of the last state
+  // They were read when the users and roles had this revision, or later.
+  std::optional<std::uint64_t> permissions_revision_;
 };
 
 }  // namespace
