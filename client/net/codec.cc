@@ -226,21 +226,7 @@ bool Codec::ParseReply(const wire::Frame& frame) {
 }
 
 Certificate Codec::TakeCertificate() const {
-  const wire::Certificate& from = reply_.certificate();
-  Certificate out{.node = from.node_id(),
-                  .term = from.node_term(),
-                  .applied_index = from.applied_index(),
-                  .entry_term = from.entry_term(),
-                  .incarnation = from.incarnation(),
-                  .age = std::nullopt,
-                  .lag = from.lag(),
-                  .basis = static_cast<Basis>(from.basis()),
-                  .fresh_index = from.fresh_index(),
-                  .waited = microseconds(from.waited_us()),
-                  .via_leader = from.via_leader(),
-                  .keys_current = from.keys_current()};
-  if (from.has_age_us()) out.age = microseconds(from.age_us());
-  return out;
+  return DecodeCertificate(reply_.certificate());
 }
 
 // Writes.
