@@ -244,9 +244,10 @@ TEST_F(MemoryWaits, AnAbandonedRequestIsNotRepeated) {
   TestPermit before(loop_, request);
   TestPermit during(loop_, request);
   ASSERT_TRUE(Admit(before, read_) && Admit(during, read_));
+  const std::size_t for_expected_replies = request.account->held();
   before.abandoned = true;
   before.Repeat(kMiB, Record('b'));
-  EXPECT_EQ(request.account->held(), 0U);
+  EXPECT_EQ(request.account->held(), for_expected_replies);
   during.Repeat(kMiB, Record('d'));
   during.abandoned = true;
   RunPass();
