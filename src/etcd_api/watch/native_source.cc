@@ -1,7 +1,6 @@
 #include "src/etcd_api/watch/native_source.h"
 
 #include <algorithm>
-#include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <optional>
 #include <utility>
@@ -80,12 +79,7 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
         bound_(bound) {}
 
   void ReadState(const Cancellation& cancellation, StateCallback done) override {
-    // The read may end immediately, but its callback must run later.
-    AskForState(
-        {cancellation, [&loop = node_.loop, done = std::move(done)](Result<ClusterState> state) {
-           boost::asio::post(
-               loop, [done, state = std::move(state)]() mutable { done(std::move(state)); });
-         }});
+    AskForState({cancellation, std::move(done)});
   }
 
   void NextPage(PageRequest request, PageCallback done) override {
@@ -106,16 +100,16 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
     RejectedSince rejected_since{};
   };
 
+  // A read on this thread would need the same request for its confirmation.
   void AskForState(StateRead read) {
     const auto options = ReadOptions().Cancellation(read.cancellation);
-    reads_.AsyncReadHistory(*user_, user_->client, options,
-                            [self = shared_from_this(), asked_at = Clock::now(),
-                             read = std::move(read)](const Result<HistoryPage>& history) mutable {
-                              if (!history)
-                                return self->OnStateError(history.error(), std::move(read));
-                              self->fresh_at_ = std::max(self->fresh_at_, asked_at);
-                              self->OnHistory(*history, std::move(read));
-                            });
+    user_->client.AsyncReadHistory(
+        options, [self = shared_from_this(), asked_at = Clock::now(),
+                  read = std::move(read)](const Result<HistoryPage>& history) mutable {
+          if (!history) return self->OnStateError(history.error(), std::move(read));
+          self->fresh_at_ = std::max(self->fresh_at_, asked_at);
+          self->OnHistory(*history, std::move(read));
+        });
   }
 
   void AskForPage(PageRead read) {
