@@ -192,11 +192,11 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
     }
     const auto options = CallOptions().Cancellation(read.cancellation);
     user_->client.AsyncReadAccess(
-        options, [self = shared_from_this(), state = std::move(state), revision,
+        options, [self = shared_from_this(), state = std::move(state),
                   read = std::move(read)](const Result<Access>& access) mutable {
           if (!access) return self->OnStateError(access.error(), std::move(read));
           state.permissions = self->permissions_ = self->PermissionsOf(*access);
-          self->permissions_revision_ = revision;
+          self->permissions_revision_ = access->index;  // another node may have answered
           read.done(std::move(state));
         });
   }
@@ -273,7 +273,7 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
   Clock::time_point avoid_local_until_{};
   Clock::time_point served_at_{};  // of the last page
   Permissions permissions_;        // as of the last state
-  // They were read when the users and roles had this revision, or later.
+  // They were read when the users and roles had this revision.
   std::optional<std::uint64_t> permissions_revision_;
 };
 
