@@ -1,4 +1,4 @@
-"""Calls through the JSON gateway, with the arguments, replies and errors of GrpcClient."""
+"""Calls through the JSON API, with the arguments, replies and errors of GrpcClient."""
 
 import json
 import socket

@@ -1,4 +1,4 @@
-"""The route of each method in the JSON gateway, relative to /v3/."""
+"""The route of each method in the JSON API, relative to /v3/."""
 
 POLICY_PATHS = {
     "AuthEnable": "auth/enable",

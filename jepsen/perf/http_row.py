@@ -1,4 +1,4 @@
-"""Benchmarks the HTTP API with wrk. Compares gets and puts with the native protocol, and puts with etcd's JSON gateway."""
+"""Benchmarks the HTTP API with wrk. Compares gets and puts with the native protocol, and puts with etcd's JSON API."""
 
 import contextlib
 import json
@@ -102,5 +102,5 @@ class Http(Row):
         return [
             Verdict(self.name, "gets, relative to the native protocol", self.ratio("gets", "native_gets"), 0.5, 0.75),
             Verdict(self.name, "puts, relative to the native protocol", self.ratio("puts", "native_puts"), None, 0.75),
-            Verdict(self.name, "puts, relative to etcd's JSON gateway", self.ratio("puts", "etcd_puts"), 10, 10),
+            Verdict(self.name, "puts, relative to etcd's JSON API", self.ratio("puts", "etcd_puts"), 10, 10),
         ]

@@ -39,7 +39,7 @@ def quorate_reads(system: Quorate, records: int, value_size: int) -> dict[str, C
 
 
 def etcd_reads(system: Etcd, records: int, value_size: int) -> dict[str, Command]:
-    """etcdctl 3.4 cannot count, so the count goes through the JSON gateway."""
+    """etcdctl 3.4 cannot count, so the count goes through the JSON API."""
     address = f"127.0.0.1:{system.leader_port()}"
     get = ["etcdctl", "--endpoints", address, "--command-timeout", "10m", "get", "user", "--prefix"]
     all_bytes = records * (KEY_BYTES + value_size)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""The workloads use the HTTP port and the etcd port's JSON gateway, and record each such call as pinned."""
+"""The workloads use the HTTP port and the etcd port's JSON API, and record each such call as pinned."""
 
 import json
 import unittest

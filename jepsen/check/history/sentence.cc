@@ -12,7 +12,7 @@ std::string Called(const History& history, const Operation& op) {
   const bool by_any_node = op.is_read() || op.function == Function::kWatch;
   if (by_any_node && node != 0) text += " on node " + std::to_string(node);
   if (op.port != Port::kNative) {
-    constexpr const char* kPorts[] = {"", "HTTP port", "etcd port", "etcd JSON gateway"};
+    constexpr const char* kPorts[] = {"", "HTTP port", "etcd port", "etcd JSON API"};
     text += std::string(" through the ") + kPorts[static_cast<std::size_t>(op.port)] + " of node " +
             std::to_string(op.node);
   }

@@ -24,7 +24,7 @@ NO_LEADER = "etcdserver: no leader"
 WITH_TOKEN = {"quorate-read": "strong"}  # Only the replies to calls with this metadata carry a session token.
 FINAL_ATTEMPTS = 100
 MOVE_PROBABILITY = 0.1  # of using another node for the next call, while calls succeed
-JSON_PROBABILITY = 0.2  # of using the JSON gateway until the next move
+JSON_PROBABILITY = 0.2  # of using the JSON API until the next move
 
 
 @functools.cache
@@ -63,7 +63,7 @@ class Worker:
         return GrpcClient(address, self._tls, self.driver.plan.timeout, window=window)
 
     def gateway(self) -> JsonCalls:
-        """Returns the connection to the JSON gateway of `node`. Raises OSError."""
+        """Returns the connection to the JSON API of `node`. Raises OSError."""
         if not self._gateway:
             address = self._cluster.network.address_from(self._site, self.node.etcd_address)
             tls = _http1_context(self._cluster.directory) if self._tls else None

@@ -1,4 +1,4 @@
-// Passes a request to etcd's JSON gateway through the injector.
+// Passes a request to etcd's JSON API through the injector.
 #pragma once
 
 #include "client/testing/faults/injector.h"
