@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 #include <spdlog/sinks/null_sink.h>
 
+#include <cstdint>
 #include <memory>
 
 #include "src/server/config/options.h"
@@ -18,12 +19,28 @@ std::size_t Choose(const ServerOptions& options, std::size_t cores) {
   return ChooseGatewayThreads(options, cores, log);
 }
 
+ServerOptions WithMebibytes(std::uint64_t budget) {
+  ServerOptions options;
+  options.memory = memory::MakePlan({.budget = budget << 20}, 0);
+  return options;
+}
+
 TEST(GatewayThreads, TheDefaultFollowsTheCores) {
-  EXPECT_EQ(Choose({}, 1), 1U);
-  EXPECT_EQ(Choose({}, 2), 1U);
-  EXPECT_EQ(Choose({}, 4), 2U);
-  EXPECT_EQ(Choose({}, 8), 4U);
-  EXPECT_EQ(Choose({}, 96), 4U);
+  const ServerOptions options = WithMebibytes(8'192);
+  EXPECT_EQ(Choose(options, 1), 1U);
+  EXPECT_EQ(Choose(options, 2), 1U);
+  EXPECT_EQ(Choose(options, 4), 2U);
+  EXPECT_EQ(Choose(options, 8), 4U);
+  EXPECT_EQ(Choose(options, 96), 4U);
+}
+
+TEST(GatewayThreads, TheDefaultLeavesEachThreadRoomForManyUsers) {
+  EXPECT_EQ(Choose(WithMebibytes(512), 8), 1U);
+  EXPECT_EQ(Choose(WithMebibytes(1'536), 8), 2U);
+  ServerOptions options = WithMebibytes(3'072);
+  EXPECT_EQ(Choose(options, 8), 4U);
+  options.service.max_connections = 1'024;
+  EXPECT_EQ(Choose(options, 8), 1U);
 }
 
 TEST(GatewayThreads, ASmallNodeGetsFewer) {
