@@ -88,6 +88,7 @@ ClientPool::Entry* ClientPool::FindOrAdd(const SignIn& credentials) {
   }
   if (totals_->entries >= load_.max_clients || !memory_.HasRoom()) return nullptr;
   ScheduleSweep();
+  logins_->AddClient(key);
   Entry& entry = by_user_[std::move(key)];
   ++totals_->entries;
   // Nodes count failed passwords by client name. With a unique name, a client whose password has
@@ -103,7 +104,7 @@ ClientPool::Entry* ClientPool::FindOrAdd(const SignIn& credentials) {
 }
 
 void ClientPool::Remove(const Key& key) {
-  logins_->Forget(key);
+  logins_->RemoveClient(key);
   --totals_->entries;
   by_user_.erase(by_user_.find(key));
 }
@@ -148,7 +149,9 @@ void ClientPool::EvictUnlessAuthenticated(const SignIn& credentials) {
 
 void ClientPool::Evict(const SignIn& credentials, const UserClient* client) {
   const auto entry = by_user_.find(Logins::KeyOf(credentials));
-  if (entry != by_user_.end() && entry->second.user_client.get() == client) Remove(entry->first);
+  if (entry == by_user_.end() || entry->second.user_client.get() != client) return;
+  logins_->Forget(entry->first);
+  Remove(entry->first);
 }
 
 // Requests in progress keep an evicted client alive until they finish.

@@ -72,6 +72,20 @@ void Logins::EndCheck(const Key& key, const Address& from, bool accepted) {
     guesses_.erase(guesses);
 }
 
+void Logins::AddClient(const Key& key) {
+  const MutexLock lock(mutex_);
+  ++clients_[key];
+}
+
+void Logins::RemoveClient(const Key& key) {
+  const MutexLock lock(mutex_);
+  const auto clients = clients_.find(key);
+  QUORATE_ASSERT(clients != clients_.end(), "a pooled client is removed once");
+  if (--clients->second > 0) return;
+  clients_.erase(clients);
+  verified_.erase(key);
+}
+
 void Logins::Remember(const Key& key, const Address& from) {
   const MutexLock lock(mutex_);
   std::set<Address>& addresses = verified_[key];

@@ -43,8 +43,12 @@ class Logins {
   void BeginCheck(const Key& key, const Address& from, Clock::time_point now);
   void EndCheck(const Key& key, const Address& from, bool accepted);
 
-  // A verified password is kept only while the port has a client for it, which bounds their number.
+  // A password stays verified only while some thread has a pooled client for it, which bounds their
+  // number. Each AddClient() needs one RemoveClient().
+  void AddClient(const Key& key);
+  void RemoveClient(const Key& key);
   void Remember(const Key& key, const Address& from);
+  // The nodes no longer accept the password.
   void Forget(const Key& key);
   void ForgetOldGuesses(Clock::time_point now);
 
@@ -57,6 +61,7 @@ class Logins {
 
   mutable Mutex mutex_;
   std::map<Key, std::set<Address>> verified_ QUORATE_GUARDED_BY(mutex_);
+  std::map<Key, std::size_t> clients_ QUORATE_GUARDED_BY(mutex_);  // without zeros
   // The number of threads that are checking each attempt.
   std::map<std::pair<Key, Address>, std::size_t> checks_ QUORATE_GUARDED_BY(mutex_);
   std::map<std::pair<std::string, Address>, Guesses> guesses_ QUORATE_GUARDED_BY(mutex_);

@@ -62,6 +62,16 @@ TEST_F(SharedLogins, AWrongGuessAffectsOnlyAddressesThatHaveNotPresentedThePassw
   EXPECT_FALSE(logins_.Admit(right_, home_, now_));
 }
 
+TEST_F(SharedLogins, APasswordStaysVerifiedUntilTheLastThreadRemovesItsClient) {
+  logins_.AddClient(right_);
+  logins_.Remember(right_, home_);
+  logins_.AddClient(right_);
+  logins_.RemoveClient(right_);
+  EXPECT_TRUE(logins_.IsVerified(right_, home_));
+  logins_.RemoveClient(right_);
+  EXPECT_FALSE(logins_.IsVerified(right_, home_));
+}
+
 TEST_F(SharedLogins, TwoThreadsThatCheckTheRightPasswordLeaveNoGuess) {
   logins_.BeginCheck(right_, away_, now_);
   logins_.BeginCheck(right_, away_, now_);
