@@ -36,7 +36,8 @@ memory::Need ListMemory::NeedToRestart(std::size_t bytes, bool may_grow) {
 void ListMemory::Restart(memory::Charge acquired) {
   Add(std::move(acquired));
   reserved_ = charge_.bytes();
-  if (reserved_ > ModestLimit()) shared_.restarted = owns_restart_ = true;
+  // Another thread may have begun a restart since NeedToRestart() found none.
+  if (reserved_ > ModestLimit() && !shared_.restarted.exchange(true)) owns_restart_ = true;
 }
 
 void ListMemory::Settle(std::size_t bytes) {

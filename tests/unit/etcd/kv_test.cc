@@ -147,6 +147,23 @@ TEST(KvListMemory, LargeResponsesStartAgainOneAtATime) {
   EXPECT_TRUE(TryRestart(first, 6 * kMiB));
 }
 
+TEST(KvListMemory, OnlyOneOfTwoThreadsOwnsARestartThatBothFoundFree) {
+  constexpr std::size_t kMiB = 1 << 20;
+  const auto pool = std::make_shared<memory::Pool>(64 * kMiB);
+  const auto account = [&] { return std::make_shared<memory::Account>(pool, memory::Port::kEtcd); };
+  ListMemory::Shared shared;
+  ListMemory first(account(), shared);
+  ListMemory second(account(), shared);
+  const memory::Need need = second.NeedToRestart(6 * kMiB);
+  EXPECT_TRUE(need.is_ready());
+  EXPECT_TRUE(TryRestart(first, 6 * kMiB));
+  second.Restart(memory::Charge(need.account, need.bytes));
+  second.Settle(0);
+  EXPECT_FALSE(TryRestart(second, 6 * kMiB));
+  first.Settle(0);
+  EXPECT_TRUE(TryRestart(second, 6 * kMiB));
+}
+
 TEST(KvListMemory, TheLargestResponseCanStartAgainBelowTheThreshold) {
   constexpr std::size_t kMiB = 1 << 20;
   const auto pool = std::make_shared<memory::Pool>(64 * kMiB);
