@@ -175,6 +175,17 @@ class Followers(EtcdTest):
         self.assertEqual(value_in(self.reader.call("Range", key="lag/k")), b"newer")
         self.assert_value(self.start_reads("lag", serializable=True), b"newer")
 
+    def test_a_distant_follower_shares_no_confirmation_that_might_time_out(self):
+        self.write_and_read("far")
+        self.cluster.network.slow(self.leader.id, self.follower.id, 400)
+
+        def uses_the_library():
+            before = total(self.follower, DIRECT_READS)
+            self.assert_value([self.reader.start("Txn", success=[{"request_range": {"key": "far/k"}}])], b"old")
+            return total(self.follower, DIRECT_READS) == before
+
+        wait_until(uses_the_library, 30, "the follower still shares confirmations")
+
     def test_a_revoked_permission_ends_all_reads_of_a_lagging_follower(self):
         self.cluster.restrict()
         self.addCleanup(self.cluster.administer, "role", "set", "clients", "--grant", "read,write,watch:")

@@ -14,14 +14,18 @@ namespace quorate::server {
 namespace {
 
 constexpr raft::Duration kSampleInterval = std::chrono::milliseconds(100);
-// Beyond these, the leader would answer a strong read noticeably sooner than this node.
+// Beyond this, the leader would answer a strong read noticeably sooner than this node.
 constexpr raft::Duration kMaxQuickConfirmation = std::chrono::milliseconds(5);
-constexpr raft::Index kMaxQuickApplyLag = 1'024;
+// Half of the ReadConfirmer's timeout. A read whose shared confirmation times out starts again, and
+// so takes longer than with a confirmation of its own.
+constexpr raft::Duration kMaxSharedConfirmation = std::chrono::milliseconds(350);
+// With more unapplied entries, the time of a confirmation says little about that of a read.
+constexpr raft::Index kMaxApplyLag = 1'024;
 
-bool ConfirmsQuickly(const Replica& replica) {
+bool ConfirmsWithin(const Replica& replica, raft::Duration limit) {
   const raft::Raft& core = replica.core();
-  return core.leader() != raft::kNoNode && replica.confirmation_time() <= kMaxQuickConfirmation &&
-         core.commit() <= core.applied() + kMaxQuickApplyLag;
+  return core.leader() != raft::kNoNode && replica.confirmation_time() <= limit &&
+         core.commit() <= core.applied() + kMaxApplyLag;
 }
 
 }  // namespace
@@ -76,7 +80,8 @@ void DirectReadFeeder::PublishCondition() {
   next.term = core.term();
   next.cluster_id = replica.cluster_id();
   next.facts = FactsOf(replica.reads(), core, jumps, condition_.facts);
-  next.confirms_quickly = ConfirmsQuickly(replica);
+  next.confirms_in_time = ConfirmsWithin(replica, kMaxSharedConfirmation);
+  next.confirms_quickly = ConfirmsWithin(replica, kMaxQuickConfirmation);
   if (const raft::Time now = BootTime(); now >= next.sampled + kSampleInterval) {
     next.sampled = now;
     next.cluster_clock_us =

@@ -133,8 +133,9 @@ std::optional<gateway::NodeReader::Access> DirectReader::CurrentAccess() {
 bool DirectReader::MayConfirm(const ReadIdentity& identity, const ReadOptions& options) {
   if (TraceOf(options.traceparent).sampled()) return false;
   const DirectReads::State state = OpenState(BootTime());
-  return state != nullptr &&
-         (options.node == 0 ? node_.confirms_quickly : options.node == node_.id) &&
+  const bool is_worthwhile = options.node == 0 ? node_.confirms_quickly
+                                               : options.node == node_.id && node_.confirms_in_time;
+  return state != nullptr && is_worthwhile &&
          Authorize(identity, *state, state->applied().index, kNoKeys);
 }
 
@@ -177,8 +178,9 @@ void DirectReader::Complete(const ReadContext& context, const AnyOptions& option
                             const Granted& granted, Found found, ReadReply& reply) {
   const Read& read = granted.read;
   const Proof proof = judge_.ProofOf(read, found.at.index);
+  // The event loop publishes a new term only after the pass that may have applied its entries.
   const Certifier node{.id = node_.id,
-                       .term = node_.term,
+                       .term = std::max(node_.term, found.at.term),
                        .incarnation = node_.facts.incarnation,
                        .as_of_term = judge_.TermAt(read.need.as_of(), granted.applied)};
   certificate_.Clear();

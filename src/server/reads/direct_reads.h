@@ -23,6 +23,7 @@ struct NodeCondition {
   raft::Term term = 0;
   std::uint64_t cluster_id = 0;
   ReadFacts facts{};
+  bool confirms_in_time = false;  // a shared confirmation is unlikely to time out
   bool confirms_quickly = false;  // a strong read here takes about as long as at the leader
   raft::Time sampled{0};          // a condition expires, because the event loop may stall
   std::optional<std::uint64_t> cluster_clock_us{};  // at `sampled`; nullopt while it stands still
