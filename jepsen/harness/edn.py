@@ -2,12 +2,14 @@
 """history.edn: the strong part of a history as Jepsen keeps it, two lines for each operation, for other people's checkers.
 
 Weaker reads are left out, because those would take them for strong ones. Keys are independent
-objects, as Jepsen names them: #jepsen.independent/tuple [key value]. Nothing is written of locks and
+objects, as Jepsen prints them: [key value]. Nothing is written of locks and
 elections, which end with their holders' sessions too and are no mutex, nor of keys with a time to live, nor
 where there are watches or range transactions.
 """
 
+import itertools
 import json
+import math
 import sys
 
 
@@ -26,20 +28,33 @@ def convert(source, target):
                 continue
             if op.get("on_unmet") == "serve":
                 continue
-            events.append((op["invoked"], 1, op["op"], _line(op, "invoke", op.get("value"), op["invoked"])))
+            events.append((op["invoked"], op["client"], op["invoked"], op.get("returned", math.inf), op["op"], False,
+                           _line(op, "invoke", op.get("value"), op["invoked"])))
             if "returned" in op:
                 answer = op.get("result") if op["f"] == "read" else op.get("value")
-                events.append((op["returned"], 0, op["op"], _line(op, op["type"], answer, op["returned"])))
+                events.append((op["returned"], op["client"], op["invoked"], op["returned"], op["op"], True,
+                               _line(op, op["type"], answer, op["returned"])))
     events.sort()
     with open(target, "w", encoding="utf-8") as out:
-        for index, event in enumerate(events):
-            out.write(f"{{:index {index}, {event[3]}}}\n")
+        for index, line in enumerate(_in_order(events)):
+            out.write(f"{{:index {index}, {line}}}\n")
+
+
+def _in_order(events):
+    """Other checkers go by the order of the lines. At one time, invocations come first, because operations that touch are
+    concurrent. Only the events of one client keep their order."""
+    for _, simultaneous in itertools.groupby(events, key=lambda event: event[0]):
+        completed, ranked = {}, []
+        for _, client, *_, completes, line in simultaneous:
+            ranked.append((completed.get(client, 0), completes, line))
+            completed[client] = completed.get(client, 0) + completes
+        yield from (line for _, _, line in sorted(ranked))
 
 
 def _line(op, kind, value, at):
     value = edn(value)
     if "key" in op:
-        value = f"#jepsen.independent/tuple [{edn(op['key'])} {value}]"
+        value = f"[{edn(op['key'])} {value}]"
     function = "write" if op["f"] == "delete" else op["f"]  # of nil: other checkers know no other word for it
     return f":type :{kind}, :process {op['client']}, :f :{function}, :value {value}, :time {at * 1000}"
 
