@@ -16,6 +16,7 @@ import situations
 from harness import HarnessError, UNKNOWN, USAGE, VALID, outcome
 from processes import BIN, DIE_WITH_PARENT
 from report import terminal
+from report.caveats import caveat_clause
 from report.history import History
 from report.render import render
 
@@ -100,7 +101,8 @@ def _summary(results: dict[str, Any], history: History | None = None) -> str:
     verdict = outcome.WORDS[outcome.CODES[results["valid"]]]
     return "\n".join(
         [
-            f"{results['file']}: {verdict} ({results['model']}, {results['operations']} operations)",
+            f"{results['file']}: {verdict} ({results['model']}, {results['operations']} operations)"
+            + caveat_clause(results),
             *(f"  note: {note}" for note in results.get("notes", [])),
             terminal.summary(results, history),
         ]

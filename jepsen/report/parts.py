@@ -7,6 +7,7 @@ from pathlib import Path
 
 from report import staleness as ages
 from report import causes, coverage, properties, replay, tables, words
+from report.caveats import caveat_clause
 from report.history import LEVELS, as_text, count
 
 GLYPHS = {"valid": "✓", "invalid": "✕", "unknown": "?"}
@@ -38,10 +39,10 @@ def _headline(results, violations):
     """The most specific cause with its evidence, and then the other causes. For a valid run, the main property."""
     if not (found := causes.found(results)):
         valid = words.verdict_of(results) == "valid"
-        return f'<p id="headline" class="kept">{html.escape(properties.lead(properties.of(results)))}.</p>' if valid else ""
+        return f'<p id="headline" class="kept">{html.escape(properties.lead(properties.of(results)) + caveat_clause(results))}.</p>' if valid else ""
     first, *others = found
     also = "".join(f"<li>{html.escape(causes.headline(cause))} <small>{html.escape(words.tally(found[cause]))}</small></li>" for cause in others)
-    return (f'<p id="headline" class="worst"><b>{html.escape(causes.headline(first))}:</b> {linked(causes.evidence(results, violations, first))}.</p>'
+    return (f'<p id="headline" class="worst"><b>{html.escape(causes.headline(first))}:</b> {linked(causes.evidence(results, violations, first))}{html.escape(caveat_clause(results))}.</p>'
             + (f'<div class="also">Also found:<ul>{also}</ul></div>' if others else ""))
 
 

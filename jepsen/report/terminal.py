@@ -2,6 +2,7 @@
 
 from report import causes, coverage, external, parts, properties, recovery, replay, words
 from report.causes import Json
+from report.caveats import caveat_clause
 from report.history import History
 
 MAX_EXCEPTIONS = 5
@@ -66,5 +67,5 @@ def _headlines(results: Json, judged: list[properties.Result]) -> list[str]:
             for i, (cause, checkers) in enumerate(found.items())
         ]
     if results.get("valid") is True:
-        return [f"{properties.lead(judged)}."]
+        return [f"{properties.lead(judged)}{caveat_clause(results)}."]
     return [words.inconclusive(results)]
