@@ -1,8 +1,9 @@
 # `quorate-check`. All but main.cc is a library, so that unit tests can link the parts. It uses no code of the store,
 # because a checker that shared code with the system under test could share its bugs.
 quorate_library(quorate_checkers
-  black_box.cc check.cc corpus.cc initial_value.cc
-  formats/byte_stream.cc formats/convert.cc formats/edn.cc formats/events.cc formats/json_scanner.cc
+  black_box.cc check.cc corpus.cc other_readings.cc unchecked.cc
+  formats/byte_stream.cc formats/convert.cc formats/edn.cc formats/event_order.cc formats/events.cc
+  formats/json_scanner.cc formats/log_line.cc
   formats/model_operations.cc formats/nemesis_events.cc formats/pairing.cc formats/read_edn.cc formats/read_log.cc
   formats/read_quorate.cc formats/readers.cc
   history/circumstances.cc history/history.cc history/sentence.cc history/value_table.cc history/versions.cc
@@ -13,7 +14,7 @@ quorate_library(quorate_checkers
   invariants/error_tally.cc invariants/follower_faults.cc invariants/sick_follower.cc
   invariants/rollbacks.cc invariants/watch.cc invariants/white_box.cc
   isolation/anomalies.cc isolation/cycles.cc isolation/dependencies.cc isolation/serializability.cc
-  linearizability/growing_set.cc linearizability/linearizability.cc linearizability/lookahead.cc
+  linearizability/growing_set.cc linearizability/linearizability.cc linearizability/lookahead.cc linearizability/possible_values.cc
   linearizability/shown_registers.cc linearizability/shrink.cc linearizability/stale_read.cc linearizability/stepper.cc
   report/report.cc)
 find_package(tl-expected REQUIRED)

@@ -8,6 +8,7 @@
 #include "jepsen/check/invariants/findings.h"
 #include "jepsen/check/linearizability/growing_set.h"
 #include "jepsen/check/history/sentence.h"
+#include "jepsen/check/linearizability/possible_values.h"
 #include "jepsen/check/linearizability/shrink.h"
 #include "jepsen/check/linearizability/stale_read.h"
 
@@ -15,6 +16,7 @@ namespace quorate::check {
 namespace {
 
 constexpr std::chrono::milliseconds kShrinkTime{250};
+constexpr std::chrono::milliseconds kPossibleValuesTime{100};
 constexpr std::chrono::milliseconds kFirstTurn{20};
 
 struct Partition {
@@ -28,7 +30,8 @@ std::vector<Partition> Partitions(const History& history) {
   std::unordered_map<Value, std::size_t> of_key;
   for (const Operation& op : history.operations) {
     if (!TakesPart(op) || (op.is_read() && op.level != Level::kStrong) ||
-        op.on_unmet == OnUnmet::kServe || op.function == Function::kUse) {
+        op.on_unmet == OnUnmet::kServe || op.function == Function::kUse ||
+        history.IsSkippedNilRead(op) || (op.is_read() && !op.has_result)) {
       continue;
     }
     const Value key = IsByKey(history.model) ? op.key : kNil;
@@ -40,13 +43,26 @@ std::vector<Partition> Partitions(const History& history) {
   return partitions;
 }
 
+// Shrinking turns some cas operations into writes, but an explanation must describe the real ones.
+void RestoreFunctions(const std::vector<Operation>& all, std::vector<Operation>& small) {
+  std::unordered_map<std::uint64_t, Operation*> writes;
+  for (Operation& op : small) {
+    if (op.function == Function::kWrite) writes.emplace(op.number, &op);
+  }
+  for (const Operation& op : all) {
+    const auto write = writes.find(op.number);
+    if (write == writes.end()) continue;
+    write->second->function = op.function;
+    write->second->value = op.value;
+  }
+}
+
 Violation Explain(History& history, Stepper& stepper, const Partition& partition,
                   std::size_t stuck_at) {
   const Budget budget = Budget::ForCpuTime(kShrinkTime);
-  const std::vector<Operation> small =
+  std::vector<Operation> small =
       Shrink(stepper, history.values, partition.operations, stuck_at, budget);
-  const Linearization why =
-      Linearize(stepper, history.values, small, Budget::ForCpuTime(kShrinkTime));
+  RestoreFunctions(partition.operations, small);
   // What is left ends with the return that no order reaches.
   const auto last = std::max_element(small.begin(), small.end(), [](const auto& a, const auto& b) {
     return (a.returned == kNever ? -1 : a.returned) < (b.returned == kNever ? -1 : b.returned);
@@ -67,15 +83,9 @@ Violation Explain(History& history, Stepper& stepper, const Partition& partition
   }
   std::string& text = violation.sentence;
   text = Describe(history, stuck) + ", which no order of the operations explains";
-  // The search may have stopped earlier, where it looked ahead.
-  const bool has_states =
-      why.verdict == Verdict::kInvalid && !why.states.empty() && &small[why.stuck_at] == &stuck;
-  for (std::size_t i = 0; has_states && i < why.states.size(); ++i) {
-    text += i == 0                       ? ": the value could only have been "
-            : i + 1 == why.states.size() ? " or "
-                                         : ", ";
-    text += stepper.Show(why.states[i]);
-  }
+  const std::string possible = DescribePossibleValues(
+      history, stepper, partition.operations, stuck, Budget::ForCpuTime(kPossibleValuesTime));
+  if (!possible.empty()) text += ": the value could only have been " + possible;
   text += " (" + std::to_string(small.size()) + " of " + std::to_string(history.operations.size()) +
           " operations are enough to show this)";
   return violation;
@@ -96,7 +106,8 @@ Violation Explain(const History& history, const Partition& partition, SetConflic
 struct Decision {
   Verdict verdict = Verdict::kValid;
   std::size_t configurations = 0;
-  std::optional<Violation> violation;
+  std::size_t stuck_at = 0;  // if invalid
+  std::optional<SetConflict> conflict;
 };
 
 Decision Decide(History& history, Stepper& stepper, const Partition& partition,
@@ -104,18 +115,18 @@ Decision Decide(History& history, Stepper& stepper, const Partition& partition,
   if (history.model == Model::kSet) {
     auto conflict = FindSetConflict(history, partition.operations);
     if (!conflict) return {};
-    return {Verdict::kInvalid, 0, Explain(history, partition, std::move(*conflict))};
+    const std::size_t first = conflict->operations.front();
+    return {Verdict::kInvalid, 0, first, std::move(conflict)};
   }
   const Linearization found = Linearize(stepper, history.values, partition.operations, budget);
-  if (found.verdict != Verdict::kInvalid) return {found.verdict, found.configurations, {}};
-  return {Verdict::kInvalid, found.configurations,
-          Explain(history, stepper, partition, found.stuck_at)};
+  return {found.verdict, found.configurations, found.stuck_at, {}};
 }
 
 struct Outcomes {
   std::size_t configurations = 0;
   std::size_t undecided = 0;
-  std::optional<Violation> violation;
+  std::optional<Partition> violated;
+  Decision decision;  // of `violated`
 };
 
 // Until the first violation. In turns that get longer: an object that is hard to decide must not
@@ -131,8 +142,9 @@ Outcomes DecideAll(History& history, Stepper& stepper, std::vector<Partition> op
       budget.deadline = std::min(budget.deadline, all.deadline);
       Decision decision = Decide(history, stepper, partition, budget);
       found.configurations += decision.configurations;
-      if (decision.violation) {
-        found.violation = std::move(decision.violation);
+      if (decision.verdict == Verdict::kInvalid) {
+        found.violated = std::move(partition);
+        found.decision = std::move(decision);
         return found;
       }
       if (decision.verdict != Verdict::kUnknown) continue;
@@ -151,6 +163,16 @@ Outcomes DecideAll(History& history, Stepper& stepper, std::vector<Partition> op
 
 }  // namespace
 
+SearchResult SearchWithoutExplaining(History& history, const CheckOptions& options) {
+  if (history.model == Model::kMultiRegister && FindAnomaly(history)) {
+    return {Verdict::kInvalid, {}};
+  }
+  Stepper stepper(history);
+  const Outcomes found = DecideAll(history, stepper, Partitions(history), options);
+  if (!found.violated) return {found.undecided > 0 ? Verdict::kUnknown : Verdict::kValid, {}};
+  return {Verdict::kInvalid, found.violated->operations[found.decision.stuck_at]};
+}
+
 void CheckBlackBox(History& history, const CheckOptions& options, Report& report) {
   Stepper stepper(history);
   CheckerResult result;
@@ -160,14 +182,23 @@ void CheckBlackBox(History& history, const CheckOptions& options, Report& report
   const std::size_t objects = partitions.size();
   for (const Partition& partition : partitions) result.checked += partition.operations.size();
   Outcomes found;
-  if (history.model == Model::kMultiRegister) found.violation = FindAnomaly(history);
-  if (!found.violation) found = DecideAll(history, stepper, std::move(partitions), options);
+  std::optional<Violation> violation;
+  if (history.model == Model::kMultiRegister) violation = FindAnomaly(history);
+  if (!violation) found = DecideAll(history, stepper, std::move(partitions), options);
+  if (found.violated) {
+    violation = found.decision.conflict
+                    ? Explain(history, *found.violated, std::move(*found.decision.conflict))
+                    : Explain(history, stepper, *found.violated, found.decision.stuck_at);
+  }
   result.detail = std::to_string(objects) + " objects, " + std::to_string(found.configurations) +
                   " configurations";
-  if (found.violation) {
+  const auto skipped = std::ranges::count_if(
+      history.operations, [&](const Operation& op) { return history.IsSkippedNilRead(op); });
+  if (skipped > 0) result.detail += "; skipped reads of nil: " + std::to_string(skipped);
+  if (violation) {
     result.verdict = Verdict::kInvalid;
     result.found = 1;
-    report.violations.push_back(std::move(*found.violation));
+    report.violations.push_back(std::move(*violation));
   } else if (found.undecided > 0) {
     result.verdict = Verdict::kUnknown;
     result.detail += "; " + std::to_string(found.undecided) +

@@ -4,13 +4,14 @@
 #include <array>
 
 #include "jepsen/check/black_box.h"
-#include "jepsen/check/initial_value.h"
 #include "jepsen/check/invariants/findings.h"
 #include "jepsen/check/invariants/index.h"
 #include "jepsen/check/formats/convert.h"
 #include "jepsen/check/history/sentence.h"
 #include "jepsen/check/invariants/white_box.h"
 #include "jepsen/check/isolation/serializability.h"
+#include "jepsen/check/other_readings.h"
+#include "jepsen/check/unchecked.h"
 
 namespace quorate::check {
 namespace {
@@ -77,6 +78,14 @@ void NoteUnchecked(const History& history, const CheckOptions& options, Report& 
   }
 }
 
+void AddCaveats(const std::vector<Caveat>& caveats, Report& report) {
+  for (const Caveat& caveat : caveats) {
+    std::string where = caveat.first;
+    if (caveat.count > 1) where += " and " + std::to_string(caveat.count - 1) + " more";
+    report.AddCaveat(std::string(caveat.what), where.empty() ? "" : " (" + where + ')');
+  }
+}
+
 }  // namespace
 
 bool HasResults(const History& history) {
@@ -99,12 +108,15 @@ Report Check(History& history, const CheckOptions& options) {
   if (history.model == Model::kRanges) {
     CheckSerializability(history, report);
   } else if (!searchable && options.always_black_box) {
-    report.notes.emplace_back("linearizability search skipped: locks and keys can expire");
+    report.AddCaveat("the linearizability search was skipped", ": locks and keys can expire");
   }
   NoteUnchecked(history, options, report);
-  NoteAssumedInitialValue(history, options, report);
+  AddCaveats(history.caveats, report);
+  if (searchable) AddCaveats(FindUncheckedEvidence(history), report);
+  NoteOtherReadings(history, options, report);
+  if (history.external) report.AddCaveat("only safety was checked", ": the faults are unknown");
   if (history.format == Format::kQuorate && history.end == kNever) {
-    report.notes.emplace_back("the history has no \"end\": the test did not finish");
+    report.AddCaveat("the history has no \"end\"", ": the test did not finish");
   }
   if (history.format == Format::kEvents) {
     for (Violation& violation : report.violations) violation.at = ElapsedTimeAt(history, violation.at);

@@ -9,7 +9,8 @@
 //   isolation/        transaction anomalies (anomalies.h) and phantoms (serializability.h)
 //   invariants/       white_box.h: all other checkers, one per file. They order the operations by
 //                     the applied index in each response.
-//   initial_value.h   tells whether a verdict depends on the assumed initial value
+//   other_readings.h  tells whether a verdict depends on an assumption, such as the initial value
+//   unchecked.h       finds the evidence that a model ignores
 //   report/           results.json and the summary
 //   corpus.h          many histories with known verdicts
 //   main.cc           the command line

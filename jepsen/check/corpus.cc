@@ -125,6 +125,7 @@ CorpusOutcome CheckEntry(const std::string& directory, const CorpusEntry& entry,
     return outcome;
   }
   outcome.verdict = std::get<Report>(result).verdict();
+  outcome.caveats = CaveatClause(std::get<Report>(result));
   return outcome;
 }
 

@@ -19,6 +19,7 @@ struct CorpusOutcome {
   Verdict verdict = Verdict::kUnknown;
   bool skipped = false;
   bool vacuous = false;  // No operation succeeded, which other checkers call valid.
+  std::string caveats;  // as CaveatClause() words them
   std::string error;  // it could not be read
   double took_ms = 0;
 

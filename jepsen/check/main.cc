@@ -100,7 +100,7 @@ int CheckFiles(const Arguments& arguments) {
 std::string Show(const CorpusOutcome& outcome) {
   if (outcome.skipped) return "skipped (no verdict to compare with)";
   if (!outcome.error.empty()) return outcome.error;
-  return std::string(Name(outcome.verdict));
+  return std::string(Name(outcome.verdict)) + outcome.caveats;
 }
 
 int CheckCorpus(const Arguments& arguments) {
@@ -138,6 +138,8 @@ void AddOptions(CLI::App& app, Arguments& arguments) {
   app.add_option("--model", arguments.model, "Set the data model: " + ModelNames());
   app.add_option("--init", arguments.initial,
                  "Set the initial value: nil, a number or text (EDN registers: 0)");
+  app.add_flag("--nil-is-absent", arguments.check.read.nil_is_absent,
+               "Check reads of nil as reads of an absent object, instead of skipping them");
   app.add_flag("--json", arguments.json, "Print results.json, one line per file");
   app.add_option("--results", arguments.results, "Also write results.json to this file");
   app.add_option("--retell", arguments.retold,

@@ -206,6 +206,7 @@ def parser_of_all():
     check.add_argument("--report", metavar="PAGE", help="write an HTML report to this file")
     check.add_argument("--model", help="set the data model, such as register (default: inferred)")
     check.add_argument("--init", metavar="VALUE", help="set the initial value: nil, a number or text")
+    check.add_argument("--nil-is-absent", action="store_true", help="check reads of nil as reads of an absent object, instead of skipping them")
     check.add_argument("--corpus", metavar="DIR", help="check all histories in a directory against its verdicts.txt")
 
     seeds = add("search", help="simulate many seeds, and shrink those that fail", description=search.DESCRIPTION)

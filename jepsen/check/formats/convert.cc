@@ -35,7 +35,7 @@ std::string FormatTransaction(const ValueTable& values, const Operation& op) {
   std::string text;
   for (const Value part : values.items(op.value)) {
     const std::string_view kind = values.text(values.item(part, 0));
-    const bool is_read = kind == ":r" || kind == ":read";
+    const bool is_read = IsReadStep(values, part);
     if (!text.empty()) text += ", ";
     text += PlainText(values, values.item(part, 1));
     if (is_read && !op.has_result) {

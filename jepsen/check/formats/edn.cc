@@ -226,7 +226,8 @@ bool EdnReader::Character(Edn& datum) {
 
 bool EdnReader::Dispatch(Edn& datum, int depth) {
   stream_.Get();
-  if (stream_.Peek() == '{') return Collection(datum, '}', depth);
+  datum.is_set = stream_.Peek() == '{';
+  if (datum.is_set) return Collection(datum, '}', depth);
   if (stream_.Peek() == '#') {  // ##Inf, ##NaN
     stream_.Get();
     datum.kind = Edn::Kind::kSymbol;

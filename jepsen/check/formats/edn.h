@@ -18,6 +18,7 @@ struct Edn {
   enum class Kind : std::uint8_t { kNothing, kInteger, kText, kKeyword, kSymbol, kVector, kMap };
   Kind kind = Kind::kNothing;
   bool is_tuple = false;  // tagged #jepsen.independent/tuple: a key and a value
+  bool is_set = false;    // a kVector that was written as #{...}
   std::int64_t integer = 0;
   // Of text, and of keywords (without the colon) and symbols. Numbers that are not whole are
   // symbols.

@@ -54,6 +54,53 @@ bool IsTuple(const Edn* value) {
                               IsTransaction(&value->items[1])));
 }
 
+const Edn* Untupled(const Edn* value) {
+  return IsTuple(value) ? &value->items[1] : value;
+}
+
+bool HasOnlyKnownSteps(const ValueTable& values, Value transaction) {
+  if (transaction != kNil && values.kind(transaction) != ValueTable::Kind::kList) return false;
+  return std::ranges::all_of(values.items(transaction), [&](Value step) {
+    const std::string_view name = values.text(values.item(step, 0));
+    return values.item_count(step) == 3 &&
+           (IsReadStep(values, step) || name == ":w" || name == ":write" || name == ":append");
+  });
+}
+
+bool ReadsNilInTransaction(const ValueTable& values, const Operation& op) {
+  return op.function == Function::kTransaction && op.ok() && op.has_result &&
+         std::ranges::any_of(values.items(op.value), [&](Value step) {
+           return values.item(step, 2) == kNil && IsReadStep(values, step);
+         });
+}
+
+bool ReturnsValue(const Operation& op) {
+  return op.is_read() || op.function == Function::kDequeue;
+}
+
+// Whether it was invoked with [key nil], as only operations on independent objects are.
+bool AsksForKey(const ValueTable& values, const Operation& op) {
+  return values.IsPair(op.value) && values.item(op.value, 1) == kNil;
+}
+
+// Of an operation that fits the keyed form. A cas on a register of pairs begins with a pair or nil.
+bool ComparesByKey(const ValueTable& values, const Operation& op) {
+  const Value key = values.item(op.value, 0);
+  return op.function == Function::kCas && key != kNil &&
+         values.kind(key) != ValueTable::Kind::kList;
+}
+
+// Whether its value can be read as [key value].
+bool FitsKeyedForm(const ValueTable& values, const Operation& op) {
+  if (op.function == Function::kCas) {
+    return values.item_count(op.value) == 3 ||
+           (values.IsPair(op.value) && values.IsPair(values.item(op.value, 1)));
+  }
+  if (!values.IsPair(op.value)) return false;
+  if (!ReturnsValue(op) || !op.ok() || op.result == kNil) return true;
+  return values.IsPair(op.result) && values.item(op.result, 0) == values.item(op.value, 0);
+}
+
 std::string_view WithoutColon(std::string_view name) {
   return name.substr(name.starts_with(':') ? 1 : 0);
 }
@@ -66,14 +113,29 @@ bool EventHistory::Says(std::string error, std::uint64_t line) {
   return false;
 }
 
+void EventHistory::AddCaveat(std::string_view what, std::uint64_t line) {
+  CountCaveat(history_.caveats, what, "line " + std::to_string(line));
+}
+
+void EventHistory::SetClock(const Event& event, std::uint64_t line) {
+  constexpr Time kMax = (Time{1} << 62) - 1;  // so that differences do not overflow
+  const bool has_time = event.time != nullptr && event.time->kind != Edn::Kind::kNothing;
+  const bool is_usable = has_time && event.time->kind == Edn::Kind::kInteger &&
+                         event.time->integer >= -kMax && event.time->integer <= kMax;
+  pairing_.SetClock(is_usable ? event.time->integer : kNever);
+  if (has_time && !is_usable) AddCaveat("times that are not nanosecond counts were ignored", line);
+  if (event.index == nullptr || event.index->kind != Edn::Kind::kInteger) return;
+  if (event.index->integer < 0) return;  // Jepsen's mark for an operation without an index
+  index_goes_back_ = index_goes_back_ || event.index->integer < last_index_;
+  last_index_ = event.index->integer;
+}
+
 bool EventHistory::Add(const Event& event, std::uint64_t line) {
-  const bool is_transaction =
-      IsTransaction(IsTuple(event.value) ? &event.value->items[1] : event.value);
+  const bool is_transaction = IsTransaction(Untupled(event.value));
   // Elle's transactions need not say who did what.
   const bool has_process = event.process != nullptr && event.process->kind != Edn::Kind::kNothing;
   if (!has_process && !is_transaction) return Says("the operation has no :process");
-  const bool has_time = event.time != nullptr && event.time->kind == Edn::Kind::kInteger;
-  pairing_.SetClock(has_time ? event.time->integer / 1'000 : kNever);
+  SetClock(event, line);
   if (IsName(event.process) && event.process->text.starts_with("nemesis")) {
     NoteFault(event);
     return true;
@@ -82,7 +144,12 @@ bool EventHistory::Add(const Event& event, std::uint64_t line) {
   const std::int64_t process = has_process ? ProcessOf(*event.process) : 0;
   const std::string& type = event.type->text;
   const std::optional<Function> begun = pairing_.Begun(process);
-  if (!begun && type == "info") return true;  // a remark
+  if (!begun && type == "info") {  // a remark
+    if (is_transaction || (IsName(event.f) && FunctionNamed(event.f->text))) {
+      AddCaveat("operations with an :info but no :invoke were skipped", line);
+    }
+    return true;
+  }
   if (!IsName(event.f) && !is_transaction) return Says("the operation has no :f");
   const std::string_view name = IsName(event.f) ? std::string_view(event.f->text) : "txn";
   auto function = FunctionNamed(name);
@@ -107,7 +174,8 @@ void EventHistory::NoteFault(const Event& event) {
   if (!IsName(event.f)) return;
   const bool says = event.value != nullptr && event.value->kind != Edn::Kind::kNothing;
   nemesis_.Add(event.f->text, says ? PlainText(history_.values, ToValue(*event.value)) : "",
-               pairing_.now());
+               std::ssize(fault_events_));
+  fault_events_.push_back({.position = pairing_.now(), .clock = pairing_.clock()});
 }
 
 // Names are kept as values, and count as negative numbers.
@@ -121,16 +189,8 @@ bool EventHistory::Invoke(const Event& event, std::int64_t process, Function fun
   Operation* operation = pairing_.Invoke(process, line);
   if (operation == nullptr) return Says(pairing_.error());
   operation->function = function;
-  if (event.key != nullptr) {
-    operation->key = ToValue(*event.key);
-    has_keys_ = true;
-  }
-  const Edn* value = Untupled(event.value, *operation);
-  if (value != nullptr) {
-    operation->value = function == Function::kTransfer      ? TransferOf(*value)
-                       : function == Function::kTransaction ? TransactionOf(*value)
-                                                            : ToValue(*value);
-  }
+  if (!TakeKey(event, *operation)) return false;
+  if (const Edn* value = Untupled(event.value)) operation->value = ArgumentOf(function, *value);
   Note(function);
   return true;
 }
@@ -142,7 +202,8 @@ bool EventHistory::Complete(const Event& event, std::int64_t process, Function f
   operation->compared_unequal =
       event.fail_is_unequal && outcome == Outcome::kFail && function == Function::kCas;
   if (outcome != Outcome::kOk) return true;
-  const Edn* value = Untupled(event.value, *operation);
+  if (!TakeKey(event, *operation)) return false;
+  const Edn* value = Untupled(event.value);
   switch (function) {
     case Function::kRead:
     case Function::kDequeue:
@@ -153,17 +214,42 @@ bool EventHistory::Complete(const Event& event, std::int64_t process, Function f
       operation->has_result = IsTransaction(value);
       if (operation->has_result) operation->value = operation->result = TransactionOf(*value);
       break;
-    default:
+    case Function::kAcquire:
+    case Function::kRelease:
+    case Function::kUse:
+    case Function::kDelete:
       break;
+    default:
+      if (value != nullptr) CompareArguments(*value, *operation);
   }
   return true;
+}
+
+Value EventHistory::ArgumentOf(Function function, const Edn& value) {
+  if (function == Function::kTransfer) return TransferOf(value);
+  return function == Function::kTransaction ? TransactionOf(value) : ToValue(value);
+}
+
+// As in Knossos, a completion supplies the argument that its invocation left open. An add without
+// an amount adds 1, and may return the sum.
+void EventHistory::CompareArguments(const Edn& completed, Operation& operation) {
+  const Value argument = ArgumentOf(operation.function, completed);
+  if (argument == kNil || argument == operation.value) return;
+  if (operation.value == kNil && operation.function != Function::kAdd) {
+    operation.value = argument;
+  } else {
+    AddCaveat("the :value of an :ok was ignored where it differs from that of the :invoke",
+              operation.number);
+  }
 }
 
 // As Jepsen expands it: an element each, taken at any time between its beginning and its end.
 bool EventHistory::Drained(const Event& event, std::int64_t process) {
   Operation* operation = pairing_.Complete(process, Function::kDequeue, Outcome::kOk);
   if (operation == nullptr) return Says(pairing_.error());
-  const Edn* elements = Untupled(event.value, *operation);
+  if (!TakeKey(event, *operation)) return false;
+  const Edn* elements = Untupled(event.value);
+  operation->drains = true;
   Operation drain = *operation;
   operation->outcome = Outcome::kFail;  // it stands for those that follow
   if (elements == nullptr) return true;
@@ -175,11 +261,17 @@ bool EventHistory::Drained(const Event& event, std::int64_t process) {
   return true;
 }
 
-const Edn* EventHistory::Untupled(const Edn* value, Operation& operation) {
-  if (!IsTuple(value)) return value;
-  operation.key = ToValue(value->items[0]);
+bool EventHistory::TakeKey(const Event& event, Operation& operation) {
+  const Edn* named = IsTuple(event.value) ? &event.value->items[0] : event.key;
+  const Value key = named == nullptr ? kNil : ToValue(*named);
+  if (key == kNil) return true;
+  if (operation.key != kNil && operation.key != key) {
+    return Says("the operation was invoked with another key on line " +
+                std::to_string(operation.number));
+  }
+  operation.key = key;
   has_keys_ = true;
-  return &value->items[1];
+  return true;
 }
 
 Value EventHistory::ToValue(const Edn& datum) {
@@ -203,7 +295,8 @@ Value EventHistory::ToValue(const Edn& datum) {
     const Value item = ToValue(datum.items[i]);
     items.push_back(is_map ? history_.values.List({item, ToValue(datum.items[i + 1])}) : item);
   }
-  return history_.values.List(items);
+  if (is_map) return history_.values.Map(std::move(items));
+  return datum.is_set ? history_.values.Set(std::move(items)) : history_.values.List(items);
 }
 
 // [from to amount], or {:from .. :to .. :amount ..}.
@@ -225,6 +318,7 @@ Value EventHistory::AccountOf(const Edn& name) {
 
 // [[:r 9 nil] [:w 8 1]]. What is a keyword in EDN is text in JSON.
 Value EventHistory::TransactionOf(const Edn& value) {
+  if (value.kind != Edn::Kind::kVector) return ToValue(value);
   std::vector<Value> parts;
   for (const Edn& part : value.items) {
     if (part.items.size() != 3 || !IsName(&part.items[0])) return ToValue(value);
@@ -259,12 +353,16 @@ bool EventHistory::AreNumbersByKey() const {
                       [&](const Operation& op) { return is_text(op.value) || is_text(op.result); });
 }
 
+// Text grows by text. Anything else is an element, unless a read returns text.
 bool EventHistory::AppendsToLists() const {
-  return Saw(Function::kAppend) && !Saw(Function::kTransaction) &&
-         std::any_of(
-             history_.operations.begin(), history_.operations.end(), [&](const Operation& op) {
-               return op.is_read() && history_.values.kind(op.result) == ValueTable::Kind::kList;
-             });
+  if (!Saw(Function::kAppend) || Saw(Function::kTransaction)) return false;
+  bool has_text = false;
+  for (const Operation& op : history_.operations) {
+    const ValueTable::Kind kind = history_.values.kind(op.is_read() ? op.result : op.value);
+    if (op.is_read() && kind == ValueTable::Kind::kList) return true;
+    has_text = has_text || kind == ValueTable::Kind::kText;
+  }
+  return !has_text;
 }
 
 // Of one part each: only those know lists.
@@ -280,27 +378,18 @@ void EventHistory::MakeTransactions() {
   Note(Function::kTransaction);
 }
 
-// Kept only if all events have a time, and none goes back.
-void EventHistory::SetMoments() {
-  std::vector<Time>& moments = history_.moments;
-  history_.end = pairing_.now();
-  if (moments.empty() || moments.back() == kNever || moments.back() == moments.front() ||
-      !std::is_sorted(moments.begin(), moments.end())) {
-    moments.clear();
-    return;
-  }
-  const Time first = moments.front();
-  for (Time& moment : moments) moment -= first;
-}
-
 bool EventHistory::Finish() {
   history_.format = Format::kEvents;
-  SetMoments();
+  history_.end = pairing_.now();
+  OrderEvents(history_, fault_events_);
+  if (index_goes_back_ && history_.moments.empty()) {
+    CountCaveat(history_.caveats, "an :index that contradicts the order of the lines was ignored");
+  }
   history_.has_numbers = pairing_.shares_lines();
   if (history_.has_numbers) {
     for (std::uint64_t number = 0; Operation& op : history_.operations) op.number = ++number;
   }
-  if (AreKeyed()) TakeKeysFromValues();
+  if (!FindKeys()) return false;
   const bool may_choose =
       options_.model == Model::kUnknown || options_.model == Model::kMultiRegister;
   if (may_choose && AppendsToLists()) MakeTransactions();
@@ -309,8 +398,17 @@ bool EventHistory::Finish() {
   if (history_.model == Model::kQueue) SeparateElements();
   for (Operation& op : history_.operations) {
     if (op.is_read()) op.value = kNil;
-    if (op.function == Function::kCas && history_.values.item_count(op.value) != 2) {
+    if (op.function == Function::kCas && !history_.values.IsPair(op.value)) {
       return Says("expected [old new] as :value of :cas", op.number);
+    }
+    if (op.function == Function::kTransaction && op.outcome != Outcome::kFail &&
+        !HasOnlyKnownSteps(history_.values, op.value)) {
+      return Says("expected [:r key value], [:w key value] or [:append key value] as each step",
+                  op.number);
+    }
+    if (has_keys_ && op.key == kNil && history_.model != Model::kBank) {
+      CountCaveat(history_.caveats, "operations without a key were checked as a separate object",
+                  Called(history_, op));
     }
   }
   SetInitial();
@@ -328,39 +426,49 @@ bool EventHistory::SetsWhereNil() const {
 
 void EventHistory::SetInitial() {
   const bool is_map = history_.model == Model::kKv || AreNumbersByKey();
-  history_.nil_reads_are_unknown = !is_map;
-  if (history_.model == Model::kRegister && !is_map && !SetsWhereNil()) {
+  history_.nil_reads_are_unknown = !is_map && !options_.nil_is_absent;
+  if (history_.model == Model::kRegister && history_.nil_reads_are_unknown && !SetsWhereNil()) {
     history_.initial = history_.values.Number(0);
   }
-  if (history_.model == Model::kMultiRegister) history_.initial = history_.values.Number(0);
+  // Elle's registers start absent, and those in Knossos's examples at 0.
+  const auto reads_nil = [&](const Operation& op) {
+    return ReadsNilInTransaction(history_.values, op);
+  };
+  if (history_.model == Model::kMultiRegister && !options_.nil_is_absent &&
+      std::ranges::none_of(history_.operations, reads_nil)) {
+    history_.initial = history_.values.Number(0);
+  }
   if (history_.model == Model::kKv) history_.initial = history_.values.Text("");
 }
 
-// Independent objects are often written as [key value] without a tag; a read is then invoked with
-// [key nil], which no other history has.
-bool EventHistory::AreKeyed() const {
+// Jepsen writes the operations on independent objects as [key value], without a tag. Returns false
+// if only some operations have that form.
+bool EventHistory::FindKeys() {
   const ValueTable& values = history_.values;
-  if (has_keys_ || Saw(Function::kTransfer)) return false;
+  const std::vector<Operation>& operations = history_.operations;
+  if (has_keys_ || Saw(Function::kTransfer) || Saw(Function::kTransaction)) return true;
+  const auto asks = [&](const Operation& op) { return AsksForKey(values, op); };
   if (Saw(Function::kAcquire)) {
-    return std::all_of(
-        history_.operations.begin(), history_.operations.end(), [&](const Operation& op) {
-          return values.item_count(op.value) == 2 && values.item(op.value, 1) == kNil;
-        });
+    if (std::ranges::all_of(operations, asks)) TakeKeysFromValues();
+    return true;
   }
-  if (!Saw(Function::kRead)) return false;
-  return std::all_of(
-      history_.operations.begin(), history_.operations.end(), [&](const Operation& op) {
-        const std::size_t parts = values.item_count(op.value);
-        if (op.function == Function::kCas) {
-          return parts == 3 || (parts == 2 && values.item_count(values.item(op.value, 1)) == 2);
-        }
-        if (!op.is_read() || !op.ok() || op.result == kNil) return parts == 2;
-        return parts == 2 && values.item_count(op.result) == 2 &&
-               values.item(op.result, 0) == values.item(op.value, 0);
-      });
+  const auto misfit = std::ranges::find_if_not(
+      operations, [&](const Operation& op) { return FitsKeyedForm(values, op); });
+  if (misfit != operations.end()) {
+    return std::ranges::none_of(operations,
+                                [&](const Operation& op) { return ReturnsValue(op) && asks(op); }) ||
+           Says("expected [key value] as :value, with the same key in the :invoke and the :ok",
+                misfit->number);
+  }
+  const auto shows_key = [&](const Operation& op) {
+    return ReturnsValue(op) || ComparesByKey(values, op);
+  };
+  if (std::ranges::any_of(operations, shows_key)) TakeKeysFromValues();
+  return true;
 }
 
 void EventHistory::TakeKeysFromValues() {
+  has_keys_ = true;
   ValueTable& values = history_.values;
   for (Operation& op : history_.operations) {
     op.key = values.item(op.value, 0);

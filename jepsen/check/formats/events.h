@@ -4,8 +4,11 @@
 
 #include <cstdint>
 #include <string>
+#include <string_view>
+#include <vector>
 
 #include "jepsen/check/formats/edn.h"
+#include "jepsen/check/formats/event_order.h"
 #include "jepsen/check/formats/nemesis_events.h"
 #include "jepsen/check/formats/pairing.h"
 #include "jepsen/check/formats/readers.h"
@@ -22,6 +25,7 @@ struct Event {
   const Edn* time = nullptr;  // in nanoseconds
   // A :fail says that the operation took place and compared unequal (Jepsen's logs of 2014).
   bool fail_is_unequal = false;
+  const Edn* index = nullptr;
 };
 
 class EventHistory {
@@ -30,6 +34,7 @@ class EventHistory {
 
   // False: error() says why.
   bool Add(const Event& event, std::uint64_t line);
+  void AddCaveat(std::string_view what, std::uint64_t line);
   // After the last event: what the operations mean together. False: error() says why, and
   // error_line() where.
   bool Finish();
@@ -43,8 +48,11 @@ class EventHistory {
   bool Says(std::string error, std::uint64_t line = 0);
   bool Invoke(const Event& event, std::int64_t process, Function function, std::uint64_t line);
   bool Complete(const Event& event, std::int64_t process, Function function, Outcome outcome);
+  void SetClock(const Event& event, std::uint64_t line);
+  Value ArgumentOf(Function function, const Edn& value);
+  void CompareArguments(const Edn& completed, Operation& operation);
   std::int64_t ProcessOf(const Edn& process);
-  const Edn* Untupled(const Edn* value, Operation& operation);
+  bool TakeKey(const Event& event, Operation& operation);
   Value ToValue(const Edn& datum);
   void NoteFault(const Event& event);
   Value TransferOf(const Edn& value);
@@ -52,10 +60,9 @@ class EventHistory {
   Value AccountOf(const Edn& name);
   bool Drained(const Event& event, std::int64_t process);
   Model Recognised() const;
-  void SetMoments();
   void SetInitial();
   bool SetsWhereNil() const;
-  bool AreKeyed() const;
+  bool FindKeys();
   void TakeKeysFromValues();
   bool AppendsToLists() const;
   void MakeTransactions();
@@ -72,6 +79,9 @@ class EventHistory {
   History history_;
   Pairing pairing_;
   NemesisEvents nemesis_;
+  std::vector<FaultEvent> fault_events_;
+  std::int64_t last_index_ = 0;
+  bool index_goes_back_ = false;
   std::string error_;
   std::uint64_t error_line_ = 0;
   std::uint32_t seen_ = 0;

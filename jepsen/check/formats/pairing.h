@@ -21,8 +21,9 @@ class Pairing {
   // The pointer holds until the next Invoke.
   Operation* Complete(std::int64_t process, Function function, Outcome outcome);
 
-  // In microseconds, of the events that follow; kNever: not known.
+  // In nanoseconds, of the events that follow; kNever: not known.
   void SetClock(Time moment) { clock_ = moment; }
+  Time clock() const { return clock_; }
   // The position of the next event.
   Time now() const { return now_; }
   // Some operations begin in one line: it cannot name them.

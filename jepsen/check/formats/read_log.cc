@@ -7,41 +7,39 @@
 
 #include "jepsen/check/formats/edn.h"
 #include "jepsen/check/formats/events.h"
+#include "jepsen/check/formats/log_line.h"
 #include "jepsen/check/formats/readers.h"
 
 namespace quorate::check {
 namespace {
 
-constexpr std::string_view kLogger = "jepsen.util";
 constexpr std::string_view kSpace = " \t\r";
-// Of 2014, as its etcd tests were kept: a :fail of a cas says that it compared unequal.
-constexpr std::string_view kOldMark = " - ";
 
 class Log {
  public:
   explicit Log(const ReadOptions& options) : events_(options) {}
 
-  bool Line(std::string_view line, bool ended, std::uint64_t number) {
-    const std::size_t logger = line.find(kLogger);
-    std::string_view event = line;
-    bool is_old = false;
-    if (logger != std::string_view::npos) {
-      event.remove_prefix(logger + kLogger.size());
-      is_old = event.starts_with(kOldMark);
-      event.remove_prefix(std::min(event.find_first_not_of(" \t:-"), event.size()));
-      // The colon of a name is no separator.
-      if (event.data() > line.data() && event.data()[-1] == ':') return true;
+  bool Line(std::string_view text, bool ended, std::uint64_t number) {
+    const LogLine line = ParseLogLine(text);
+    const std::string_view event = line.message;
+    Edn time;
+    time.kind = line.time_ns ? Edn::Kind::kInteger : Edn::Kind::kNothing;
+    time.integer = line.time_ns.value_or(0);
+    if (line.hides_event) {
+      events_.AddCaveat("lines that resemble operations were skipped", number);
+      return true;
     }
-    const bool is_fault = event.starts_with(":nemesis");
-    if (is_fault) NoteFault(event);
-    if (event.empty() || event.front() < '0' || event.front() > '9') {
-      // Of another logger, or of the nemesis.
-      return ended || is_fault ||
-             line.find_first_not_of(kSpace) == std::string_view::npos ||
+    if (event.starts_with(":nemesis")) {
+      NoteFault(event, time);
+      return true;
+    }
+    if (!line.is_event && (event.empty() || event.front() < '0' || event.front() > '9')) {
+      // Of another logger.
+      return ended || text.find_first_not_of(kSpace) == std::string_view::npos ||
              Says("the line is truncated");
     }
-    saw_old_ = saw_old_ || is_old;
-    return Add(event, is_old, number);
+    saw_old_ = saw_old_ || line.is_old;
+    return Add(event, line.is_old, time, number);
   }
 
   bool Finish() { return events_.Finish() || Says(events_.error()); }
@@ -58,18 +56,18 @@ class Log {
   }
 
   // :nemesis :info :<f> <value>; the value may be a sentence, which is no datum.
-  void NoteFault(std::string_view text) {
+  void NoteFault(std::string_view text, const Edn& time) {
     ByteStream stream(text);
     EdnReader reader(stream);
     std::vector<Edn> data(3);
     for (Edn& datum : data) {
       if (!reader.Next(datum)) return;
     }
-    events_.Add({&data[0], &data[1], &data[2], nullptr, nullptr, nullptr, false}, 0);
+    events_.Add({&data[0], &data[1], &data[2], nullptr, nullptr, &time, false}, 0);
   }
 
   // <process> :<type> :<f> <value>, and perhaps more: an error, a hint.
-  bool Add(std::string_view text, bool is_old, std::uint64_t number) {
+  bool Add(std::string_view text, bool is_old, const Edn& time, std::uint64_t number) {
     ByteStream stream(text);
     EdnReader reader(stream);
     std::vector<Edn> data(4);
@@ -82,7 +80,7 @@ class Log {
     }
     const bool is_value = data[3].kind != Edn::Kind::kKeyword;  // else :timed-out
     if (data[1].Is("ok") && !is_value) return Says("an :ok has no value");
-    const Event event{&data[0], &data[1], &data[2], &data[3], nullptr, nullptr, is_old && is_value};
+    const Event event{&data[0], &data[1], &data[2], &data[3], nullptr, &time, is_old && is_value};
     return events_.Add(event, number) || Says(events_.error());
   }
 

@@ -142,7 +142,8 @@ class Line {
     if (!ReadMembers() || !json_.AtEnd()) return Says(json_.error());
     if (is_header_) return is_first || Says("unexpected second header");
     if (is_first) return Says("expected the header, {\"format\":\"quorate-history-1\",...}");
-    if (is_fault_) {
+    if (!is_operation_ && has_function_) return Says("an operation has no \"op\"");
+    if (is_fault_ && !is_operation_) {
       history_.faults.push_back(std::move(fault_));
       return true;
     }

@@ -51,6 +51,20 @@ void SkipMark(ByteStream& stream) {
   for (int i = 0; i < 3; ++i) stream.Get();
 }
 
+bool TakesInitialValue(const History& history) {
+  switch (history.model) {
+    case Model::kRegister:
+    case Model::kMultiRegister:
+    case Model::kKv:
+    case Model::kAppend:
+      return true;
+    case Model::kCounter:
+      return history.values.kind(history.initial) == ValueTable::Kind::kNumber;
+    default:
+      return false;
+  }
+}
+
 void ApplyOptions(const ReadOptions& options, History& history) {
   if (options.model != Model::kUnknown) history.model = options.model;
   if (!options.initial) return;
@@ -63,6 +77,9 @@ void ApplyOptions(const ReadOptions& options, History& history) {
     history.initial = history.values.Number(number);
   } else {
     history.initial = history.values.Text(text);
+  }
+  if (history.initial != kNil && !TakesInitialValue(history)) {
+    CountCaveat(history.caveats, "--init was ignored, because the model cannot start at that value");
   }
 }
 

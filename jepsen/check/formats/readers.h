@@ -5,6 +5,8 @@
 //   readers.h read_*.cc                   format detection, and one reader per format
 //   byte_stream.h json_scanner.h edn.h    input and tokenizers
 //   events.h nemesis_events.h pairing.h   from Jepsen events to operations
+//   event_order.h                         the order of events whose times go back
+//   log_line.h                            the event in a line of a log
 //   model_operations.h                    the operations that each model supports
 //   convert.h                             conversion to our own format
 #pragma once
@@ -36,6 +38,8 @@ struct ReadOptions {
   Model model = Model::kUnknown;
   // "nil", a number or text; absent: what is usual for the format (0 for registers in EDN).
   std::optional<std::string> initial;
+  // A read of nil found the object absent. Registers then start absent, unless `initial` is set.
+  bool nil_is_absent = false;
 };
 
 using ReadResult = std::variant<History, ReadError>;

@@ -44,6 +44,18 @@ std::int64_t Added(const ValueTable& values, Value value) {
   return values.AsNumber(value, amount) ? amount : 0;
 }
 
+bool IsReadStep(const ValueTable& values, Value step) {
+  const std::string_view function = values.text(values.item(step, 0));
+  return function == ":r" || function == ":read";
+}
+
+void MoveEvents(std::vector<Operation>& operations, const std::vector<Time>& positions) {
+  for (Operation& op : operations) {
+    op.invoked = positions[static_cast<std::size_t>(op.invoked)];
+    if (op.returned != kNever) op.returned = positions[static_cast<std::size_t>(op.returned)];
+  }
+}
+
 std::string_view Name(Function function) {
   constexpr std::array<std::string_view, 18> kNames = {
       "read",    "write",   "cas", "delete",      "append",  "add",    "transfer",

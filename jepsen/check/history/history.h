@@ -3,6 +3,7 @@
 // Reading order of this folder:
 //   history.h       operations and faults
 //   value_table.h   interned keys and values
+//   caveat.h        evidence that was skipped or reinterpreted
 //   versions.h      the transactions and key versions of the model `ranges`
 //   sentence.h      descriptions of operations for people
 #pragma once
@@ -14,6 +15,7 @@
 #include <string_view>
 #include <vector>
 
+#include "jepsen/check/history/caveat.h"
 #include "jepsen/check/history/value_table.h"
 
 namespace quorate::check {
@@ -121,6 +123,7 @@ struct Operation {
   bool has_result = false;
   // A cas that answered that it compared unequal: it took place, and changed nothing.
   bool compared_unequal = false;
+  bool drains = false;        // a dequeue that is part of a :drain
   std::uint32_t node = 0;     // 0: any
   std::uint32_t failure = 0;  // in History::failures; 0: none
   Value key = kNil;
@@ -159,6 +162,10 @@ inline bool HasHolders(Model model) {
 Value Made(const ValueTable& values, const Operation& operation);
 // What a counter's add of that value adds: 1 if it names none, 0 if it is no number.
 std::int64_t Added(const ValueTable& values, Value value);
+// Whether a step of a transaction, such as [:r x 1], reads.
+bool IsReadStep(const ValueTable& values, Value step);
+// In a history of events, moves the event at each position p to `positions[p]`.
+void MoveEvents(std::vector<Operation>& operations, const std::vector<Time>& positions);
 
 struct Fault {
   std::string name;
@@ -199,6 +206,10 @@ struct History {
   // Of a history of events, whose times are positions: when each was, in microseconds since the
   // first, if the file says that.
   std::vector<Time> moments;
+  bool is_ordered_by_time = false;  // the positions follow the times, and not the lines
+  // For MoveEvents(): the order that the positions do not follow. Empty if the two agree.
+  std::vector<Time> other_order;
+  std::vector<Caveat> caveats;  // of the reader
   bool has_numbers = true;  // of its own; else operations are called by the line where they begin
   std::vector<Operation> operations;
   std::vector<Failure> failures;
@@ -207,9 +218,12 @@ struct History {
   ValueTable values;
   // What an object is before the first write; kNil unless the format or an option says otherwise.
   Value initial = kNil;
-  // An `ok` read of nil says "unknown" and is always legal (knossos).
+  // An `ok` read of nil says "unknown" and is skipped (knossos). Never applies to transactions.
   bool nil_reads_are_unknown = false;
 
+  bool IsSkippedNilRead(const Operation& op) const {
+    return nil_reads_are_unknown && op.is_read() && op.ok() && op.result == kNil;
+  }
   const Failure& failure(const Operation& operation) const { return failures[operation.failure]; }
 };
 

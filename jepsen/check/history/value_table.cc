@@ -44,7 +44,21 @@ Value ValueTable::Text(std::string_view text) {
 }
 
 Value ValueTable::List(const std::vector<Value>& items) {
-  return Intern(Kind::kList, 0,
+  return InternList(kSequence, items);
+}
+
+Value ValueTable::Set(std::vector<Value> elements) {
+  std::sort(elements.begin(), elements.end());
+  return InternList(kSet, elements);
+}
+
+Value ValueTable::Map(std::vector<Value> pairs) {
+  std::sort(pairs.begin(), pairs.end());
+  return InternList(kMap, pairs);
+}
+
+Value ValueTable::InternList(std::int64_t shape, const std::vector<Value>& items) {
+  return Intern(Kind::kList, shape,
                 {reinterpret_cast<const char*>(items.data()), items.size() * sizeof(Value)});
 }
 
@@ -102,14 +116,18 @@ std::string ValueTable::Show(Value value) const {
     case Kind::kList:
       break;
   }
-  std::string shown = "[";
+  const std::int64_t shape = number(value);
+  std::string shown = shape == kSequence ? "[" : shape == kSet ? "#{" : "{";
+  const char close = shape == kSequence ? ']' : '}';
   const std::vector<Value> all = items(value);
   for (std::size_t i = 0; i < all.size(); ++i) {
-    if (i > 0) shown += ' ';
-    if (shown.size() > kShownBytes) return shown + "...] (" + std::to_string(all.size()) + ")";
-    shown += Show(all[i]);
+    if (i > 0) shown += shape == kMap ? ", " : " ";
+    if (shown.size() > kShownBytes) {
+      return shown + "..." + close + " (" + std::to_string(all.size()) + ")";
+    }
+    shown += shape == kMap ? Show(item(all[i], 0)) + ' ' + Show(item(all[i], 1)) : Show(all[i]);
   }
-  return shown + ']';
+  return shown + close;
 }
 
 Value ValueTable::Intern(Kind kind, std::int64_t number, std::string_view bytes) {

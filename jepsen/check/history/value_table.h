@@ -35,6 +35,9 @@ class ValueTable {
   Value Text(std::string_view text);
   // A list, vector, or map (as a list of pairs, ordered by key) of other values.
   Value List(const std::vector<Value>& items);
+  // Lists that are equal in any order, and never equal a List(). A map's items are pairs.
+  Value Set(std::vector<Value> elements);
+  Value Map(std::vector<Value> pairs);
 
   Kind kind(Value value) const { return entries_[value].kind; }
   std::int64_t number(Value value) const { return entries_[value].number; }
@@ -44,6 +47,8 @@ class ValueTable {
   // Of a list: one of its items, kNil if it has not so many.
   Value item(Value value, std::size_t at) const;
   std::size_t item_count(Value value) const;
+  // Whether it is a List() of two items.
+  bool IsPair(Value value) const { return item_count(value) == 2 && number(value) == kSequence; }
   // A number, or text that is one: counters are kept as decimal text by some.
   bool AsNumber(Value value, std::int64_t& number) const;
   // For people; long ones are cut.
@@ -53,6 +58,11 @@ class ValueTable {
   std::size_t bytes() const { return kept_bytes_ + entries_.size() * kEntryBytes; }
 
  private:
+  // The `number` of a list.
+  static constexpr std::int64_t kSequence = 0;
+  static constexpr std::int64_t kSet = 1;
+  static constexpr std::int64_t kMap = 2;
+
   struct Entry {
     Kind kind = Kind::kNothing;
     std::uint32_t bytes = 0;
@@ -65,6 +75,7 @@ class ValueTable {
       3 * (sizeof(Entry) + sizeof(std::uint64_t)) + 3 * sizeof(Value);
 
   Value Intern(Kind kind, std::int64_t number, std::string_view bytes);
+  Value InternList(std::int64_t shape, const std::vector<Value>& items);
   const char* Keep(std::string_view bytes);
   void Grow();
 

@@ -50,6 +50,10 @@ class Findings {
     if (Listed(checker, cause)) List(checker, operations, sentence(), cause);
   }
 
+  void AddCaveat(const std::string& caveat, const std::string& detail) {
+    report_.AddCaveat(caveat, detail);
+  }
+
  private:
   // Counts the violation. The first one of each cause is listed even beyond the limit.
   bool Listed(std::string_view checker, std::string_view cause);

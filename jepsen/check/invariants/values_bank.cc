@@ -57,6 +57,8 @@ class Bank {
     if (skipped_ > 0) {
       row.detail += " (" + std::to_string(skipped_) +
                     " reads checked by total only: too many transfers with an unknown outcome)";
+      findings_.AddCaveat("some reads were checked only by their total",
+                          ": too many transfers had an unknown outcome");
     }
   }
 

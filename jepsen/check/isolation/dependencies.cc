@@ -50,7 +50,7 @@ class RegisterCollector {
       const Value value = values_.item(part, 2);
       Register& reg = registers_[{op.key, values_.item(part, 1)}];
       const bool wrote = !reg.writes.empty() && reg.writes.back().transaction == at;
-      if (kind == ":r" || kind == ":read") {
+      if (IsReadStep(values_, part)) {
         if (op.ok() && op.has_result && !wrote) reg.reads.push_back({at, value, false});
         continue;
       }
@@ -133,7 +133,6 @@ class EdgeBuilder {
     std::map<Value, std::pair<std::vector<std::uint32_t>, std::vector<std::uint32_t>>> versions;
     std::vector<std::uint32_t> initial_readers;
     for (const Read& read : reg.reads) {
-      if (read.value == kNil) continue;  // not known
       if (AddReadEdge(read, read.value) != nullptr) {
         auto& [readers, replacing] = versions[read.value];
         readers.push_back(read.transaction);

@@ -42,8 +42,7 @@ class Chain {
   void CollectReads() {
     for (std::size_t i = 0; i < operations_.size(); ++i) {
       const Operation& op = operations_[i];
-      const bool is_unknown = op.result == kNil && history_.nil_reads_are_unknown;
-      if (!op.is_read() || !op.ok() || !op.has_result || is_unknown) continue;
+      if (!op.is_read() || !op.ok() || !op.has_result) continue;
       std::vector<Value> elements = history_.values.items(op.result);
       std::sort(elements.begin(), elements.end());
       reads_.push_back({i, std::move(elements)});

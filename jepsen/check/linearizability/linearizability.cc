@@ -13,8 +13,6 @@
 namespace quorate::check {
 namespace {
 
-constexpr std::size_t kShownStates = 5;
-
 struct Fingerprint {
   std::uint64_t a = 0;
   std::uint64_t b = 0;
@@ -173,10 +171,7 @@ class Search {
     Linearization result;
     result.verdict = verdict;
     result.configurations = seen_.size();
-    if (verdict == Verdict::kInvalid) {
-      result.stuck_at = events_[furthest_].operation;
-      result.states = std::move(stuck_states_);
-    }
+    if (verdict == Verdict::kInvalid) result.stuck_at = events_[furthest_].operation;
     return result;
   }
 
@@ -262,16 +257,7 @@ class Search {
   }
 
   // All that returned before this event has been linearized, and what returns here has not.
-  void NoteReached(std::uint32_t event) {
-    if (event > furthest_) {
-      furthest_ = event;
-      stuck_states_.clear();
-    }
-    if (event == furthest_ && stuck_states_.size() < kShownStates &&
-        std::find(stuck_states_.begin(), stuck_states_.end(), state_) == stuck_states_.end()) {
-      stuck_states_.push_back(state_);
-    }
-  }
+  void NoteReached(std::uint32_t event) { furthest_ = std::max(furthest_, event); }
 
   Stepper& stepper_;
   const ValueTable& values_;
@@ -286,7 +272,6 @@ class Search {
   std::vector<Fingerprint> fingerprints_;
   std::vector<Taken> trail_;
   std::uint32_t furthest_ = 0;
-  std::vector<State> stuck_states_;
   std::uint64_t steps_ = 0;
 };
 

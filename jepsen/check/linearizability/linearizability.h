@@ -13,6 +13,7 @@
 //   linearizability.h                           the search
 //   lookahead.h remaining.h shown_registers.h   pruning of the search
 //   shrink.h stale_read.h                       small counterexamples
+//   possible_values.h                           what an object could have held instead
 //   growing_set.h                               a direct check for sets
 #pragma once
 
@@ -51,8 +52,6 @@ struct Linearization {
   // Invalid: the operation (an index into the given ones) that no order reaches past, whatever
   // comes after it.
   std::size_t stuck_at = 0;
-  // Invalid: states in which it was tried with all that returned before it in place, a few of them.
-  std::vector<State> states;
   std::size_t configurations = 0;
 };
 

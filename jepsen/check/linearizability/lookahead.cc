@@ -116,7 +116,7 @@ void Lookahead::NoteDequeues() {
 
 // Whether its answer says what the state is.
 bool Lookahead::IsShown(const Operation& op) const {
-  return op.ok() && op.has_result && !stepper_.IsUnknown(op);
+  return op.ok() && op.has_result;
 }
 
 void Lookahead::Count(const Operation& op, int change) {

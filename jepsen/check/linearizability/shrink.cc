@@ -18,26 +18,10 @@ class Shrinker {
     return Linearize(stepper_, values_, operations, budget_).verdict == Verdict::kInvalid;
   }
 
-  // What was known at that moment.
-  static std::vector<Operation> Until(const std::vector<Operation>& operations, Time moment) {
-    std::vector<Operation> known;
-    for (Operation op : operations) {
-      if (op.invoked > moment) continue;
-      if (op.returned != kNever && op.returned > moment) {
-        if (op.only_observes()) continue;
-        op.returned = kNever;
-        op.outcome = Outcome::kInfo;
-        op.has_result = false;
-      }
-      known.push_back(op);
-    }
-    return known;
-  }
-
   // The first moment from which on no order exists. Usually when the operation that the search was
   // stuck at returned; where it looked ahead, later.
   std::vector<Operation> CutSuffix(const std::vector<Operation>& operations, Time guess) {
-    std::vector<Operation> known = Until(operations, guess);
+    std::vector<Operation> known = KnownAt(operations, guess);
     if (IsInvalid(known)) return known;
     std::vector<Time> moments;
     for (const Operation& op : operations) {
@@ -45,9 +29,9 @@ class Shrinker {
     }
     std::sort(moments.begin(), moments.end());
     const auto first = std::partition_point(moments.begin(), moments.end(), [&](Time moment) {
-      return !IsInvalid(Until(operations, moment));
+      return !IsInvalid(KnownAt(operations, moment));
     });
-    return first == moments.end() ? operations : Until(operations, *first);
+    return first == moments.end() ? operations : KnownAt(operations, *first);
   }
 
   void DropObservations(std::vector<Operation>& operations) {
@@ -204,6 +188,21 @@ class Shrinker {
 };
 
 }  // namespace
+
+std::vector<Operation> KnownAt(const std::vector<Operation>& operations, Time moment) {
+  std::vector<Operation> known;
+  for (Operation op : operations) {
+    if (op.invoked > moment) continue;
+    if (op.returned != kNever && op.returned > moment) {
+      if (op.only_observes()) continue;
+      op.returned = kNever;
+      op.outcome = Outcome::kInfo;
+      op.has_result = false;
+    }
+    known.push_back(op);
+  }
+  return known;
+}
 
 std::vector<Operation> Shrink(Stepper& stepper, const ValueTable& values,
                               std::vector<Operation> operations, std::size_t stuck_at,

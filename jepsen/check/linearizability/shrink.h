@@ -7,6 +7,9 @@
 
 namespace quorate::check {
 
+// What was known at that moment.
+std::vector<Operation> KnownAt(const std::vector<Operation>& operations, Time moment);
+
 // Drops what can be dropped such that what is left still cannot be linearized, and each step is
 // sound: if the whole could be linearized, what is left could be. So whoever sees that what is left
 // is impossible knows that the whole is. The steps:

@@ -110,7 +110,6 @@ std::optional<State> Stepper::StepScalar(Value state, const Operation& op) {
   switch (op.function) {
     case Function::kRead:
       if (!op.ok() || !op.has_result) return op.ok() ? std::optional<State>(state) : std::nullopt;
-      if (IsUnknown(op)) return state;
       return SameScalar(state, op.result) ? std::optional<State>(state) : std::nullopt;
     case Function::kWrite:
       return op.value;
@@ -136,7 +135,7 @@ std::optional<State> Stepper::StepCounter(std::int64_t sum, const Operation& op)
   } else if (op.function != Function::kRead || !op.ok()) {
     return std::nullopt;
   }
-  if (op.ok() && op.has_result && !IsUnknown(op)) {
+  if (op.ok() && op.has_result) {
     std::int64_t number = 0;
     if (op.result != kNil && !history_.values.AsNumber(op.result, number)) return std::nullopt;
     if (number != sum) return std::nullopt;
@@ -152,7 +151,6 @@ std::optional<State> Stepper::StepSet(Value state, const Operation& op) {
     return history_.values.List(elements);
   }
   if (op.function != Function::kRead || !op.ok()) return std::nullopt;
-  if (IsUnknown(op)) return state;
   std::vector<Value> read = history_.values.items(op.result);
   std::sort(read.begin(), read.end());
   return read == elements ? std::optional<State>(state) : std::nullopt;
@@ -167,7 +165,6 @@ std::optional<State> Stepper::StepBank(Value state, const Operation& op) {
   std::vector<Value> balances(items.begin() + 1, items.end());
   if (op.function == Function::kRead) {
     if (!op.ok()) return std::nullopt;
-    if (IsUnknown(op)) return state;
     return known || !op.has_result ? StepBankRead(balances, op) : [&]() -> std::optional<State> {
       std::vector<Value> next = {values.Number(1)};
       std::vector<std::pair<Value, Value>> pairs;
@@ -230,14 +227,12 @@ std::optional<State> Stepper::StepLock(bool held, const Operation& op) {
   return op.ok() ? std::optional<State>(held ? 1 : 0) : std::nullopt;
 }
 
-// Whether that may be what is in the register of that key. Nil is not known; but of a list it says
-// that there is none.
+// Whether that may be what is in the register of that key. Nil means absent, as in Elle.
 bool Stepper::IsRead(const std::vector<Value>& registers, Value key, Value result) const {
   const ValueTable& values = history_.values;
   const std::size_t at = Find(registers, key);
   const bool written = at < registers.size() && registers[at] == key;
   const Value current = written ? registers[at + 1] : history_.initial;
-  if (result == kNil) return values.kind(current) != ValueTable::Kind::kList;
   const bool is_empty =
       values.kind(result) == ValueTable::Kind::kList && values.item_count(result) == 0;
   return current == result || (!written && is_empty);

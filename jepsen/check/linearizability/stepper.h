@@ -25,10 +25,6 @@ class Stepper {
   // operation without an answer only what it does counts; where that is nothing, nothing is
   // returned.
   std::optional<State> Step(State state, const Operation& operation);
-  // Whether its answer says nothing: any state explains it.
-  bool IsUnknown(const Operation& read) const {
-    return read.result == kNil && history_.nil_reads_are_unknown;
-  }
   // For people.
   std::string Show(State state) const;
 

@@ -111,6 +111,19 @@ Verdict Report::verdict() const {
   return verdict;
 }
 
+void Report::AddCaveat(const std::string& caveat, const std::string& detail) {
+  caveats.push_back(caveat);
+  notes.push_back(caveat + detail);
+}
+
+std::string CaveatClause(const Report& report) {
+  std::string text;
+  for (const std::string& caveat : report.caveats) {
+    text += (text.empty() ? ", but " : ", and ") + caveat;
+  }
+  return text;
+}
+
 std::string ToJson(const Report& report) {
   nlohmann::json json = {{"valid", ToJson(report.verdict())},
                          {"file", report.file},
@@ -122,6 +135,7 @@ std::string ToJson(const Report& report) {
                          {"check_ms", report.check_ms},
                          {"availability_limit_us", report.availability_limit_us},
                          {"notes", report.notes},
+                         {"caveats", report.caveats},
                          {"checkers", nlohmann::json::array()},
                          {"violations", nlohmann::json::array()},
                          {"staleness", nlohmann::json::object()},
@@ -139,10 +153,11 @@ std::string ToJson(const Report& report) {
 }
 
 std::string Summary(const Report& report) {
-  std::string text = Printed(
-      "%s: %s (%s, %llu operations; read in %.0f ms, checked in %.0f ms)\n", report.file.c_str(),
+  std::string text = report.file + Printed(
+      ": %s (%s, %llu operations; read in %.0f ms, checked in %.0f ms)",
       std::string(Name(report.verdict())).c_str(), std::string(Name(report.model)).c_str(),
       static_cast<unsigned long long>(report.operations), report.read_ms, report.check_ms);
+  text += CaveatClause(report) + '\n';
   text += "  checker          verdict      checked  violations       ms  \n";
   for (const CheckerResult& checker : report.checkers) {
     const bool is_idle =

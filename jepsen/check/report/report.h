@@ -71,7 +71,11 @@ struct Report {
   std::vector<Availability> availability;
   Time availability_limit_us = 0;
   std::vector<std::string> notes;
+  // What was skipped or assumed, and could change the verdict. Each also begins a note.
+  std::vector<std::string> caveats;
 
+  // `caveat` continues "valid, but ...", and `detail` continues `caveat`.
+  void AddCaveat(const std::string& caveat, const std::string& detail);
   // Invalid if a checker is, else unknown if one is.
   Verdict verdict() const;
 };
@@ -80,6 +84,8 @@ struct Report {
 std::string ToJson(const Report& report);
 // A table of checkers and the first violations, for a terminal.
 std::string Summary(const Report& report);
+// What follows a verdict on its line: ", but ...", or nothing.
+std::string CaveatClause(const Report& report);
 
 std::string_view Name(Verdict verdict);
 

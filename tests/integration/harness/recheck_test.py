@@ -6,6 +6,7 @@ import tempfile
 import unittest
 from pathlib import Path
 
+from harness import edn
 from processes import BIN, ROOT
 
 STALE = """{:process 0 :type :invoke :f :write :value 1}
@@ -72,6 +73,31 @@ class Recheck(unittest.TestCase):
                 (done.returncode, json.loads(done.stdout)["notes"]),
                 (code, [f"the verdict assumes that registers start at 0. With --init {note}" for note in notes]),
             )
+
+    def test_the_headlines_name_skipped_evidence(self) -> None:
+        caveat = ", but the verdict relies on skipping reads of nil"
+        self.assertIn(f"2 operations checked{caveat}.</p>", self.page(STALE.replace("%d", "nil"), 0))
+        self.assertEqual(
+            self.check("other.edn").stdout.splitlines()[0], f"other.edn: valid (register, 3 operations){caveat}"
+        )
+        self.assertEqual(self.check("other.edn", "--nil-is-absent").returncode, 1)
+
+    def test_exported_operations_that_touch_are_concurrent_and_have_no_tags(self) -> None:
+        rows = ((0, "write", 1, 1, 1), (0, "write", 2, 1, 5), (1, "read", 1, 5, 5))
+        lines = [
+            json.dumps(
+                {"op": number, "client": client, "f": f, "key": "k", "invoked": start, "returned": end, "type": "ok"}
+                | {"result" if f == "read" else "value": value}
+            )
+            for number, (client, f, value, start, end) in enumerate(rows)
+        ]
+        (self.path / "own.jsonl").write_text("\n".join(reversed(lines)), encoding="utf-8")
+        edn.convert(self.path / "own.jsonl", self.path / "own.edn")
+        self.assertEqual(
+            (self.path / "own.edn").read_text(encoding="utf-8").splitlines()[0],
+            '{:index 0, :type :invoke, :process 0, :f :write, :value ["k" 1], :time 1000}',
+        )
+        self.assertEqual(self.check("own.edn").returncode, 0)
 
     def test_a_history_without_a_success_is_unknown(self) -> None:
         for outcome in (":info", ":fail"):
