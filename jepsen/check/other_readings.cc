@@ -79,6 +79,12 @@ std::string OtherOutcome(Verdict verdict) {
   return verdict == Verdict::kValid ? "the history is valid" : "the history is invalid";
 }
 
+// `other` is unknown if the repeated search reached its limit.
+std::string ReliesOn(const std::string& what, Verdict other) {
+  return (other == Verdict::kUnknown ? "the verdict may rely on " : "the verdict relies on ") +
+         what;
+}
+
 void NoteInitialValue(History& history, const CheckOptions& options, Report& report) {
   if (options.read.initial) return;
   if (history.model != Model::kRegister && history.model != Model::kMultiRegister) return;
@@ -144,7 +150,7 @@ void NoteNilReads(History& history, const CheckOptions& options, Report& report)
   });
   const std::string example =
       read == history.operations.end() ? "" : ", such as the " + Called(history, *read);
-  report.AddCaveat("the verdict relies on skipping reads of nil",
+  report.AddCaveat(ReliesOn("skipping reads of nil", result.verdict),
                    example + ". With --nil-is-absent, " + OtherOutcome(result.verdict));
 }
 
@@ -172,7 +178,7 @@ void NoteOtherOrder(History& history, const CheckOptions& options, Report& repor
         "the verdict assumes that all times come from one clock. In the order of the lines, " +
         OtherOutcome(verdict));
   } else {
-    report.AddCaveat("the verdict relies on ignoring times that go back slightly",
+    report.AddCaveat(ReliesOn("ignoring times that go back slightly", verdict),
                      ". In the order of the times, " + OtherOutcome(verdict));
   }
 }

@@ -43,6 +43,19 @@ bool Varies(const History& history, Value Operation::*field, Predicate counts) {
   });
 }
 
+// Money that such a transfer lost or created is part of the total that the first read shows.
+bool TransfersBeforeFirstRead(const History& history) {
+  Time first_read = kNever;
+  for (const Operation& op : history.operations) {
+    if (op.is_read() && op.ok() && op.result != kNil)
+      first_read = std::min(first_read, op.returned);
+  }
+  return std::ranges::any_of(history.operations, [&](const Operation& op) {
+    return op.function == Function::kTransfer && op.outcome != Outcome::kFail &&
+           op.invoked <= first_read;
+  });
+}
+
 // The models of queues do not require that a drain returns every element.
 void FindElementsLeftByDrain(const History& history, std::vector<Caveat>& caveats) {
   Time last_drain = -1;
@@ -76,6 +89,10 @@ std::vector<Caveat> FindUncheckedEvidence(const History& history) {
   if (history.model == Model::kBank &&
       Varies(history, &Operation::key, [](const Operation& op) { return op.key != kNil; })) {
     CountCaveat(caveats, "the keys were ignored, so all operations concern one bank");
+  }
+  if (history.model == Model::kBank && !history.total && TransfersBeforeFirstRead(history)) {
+    CountCaveat(caveats,
+                "the total is unknown, so transfers before the first read were not checked");
   }
   if (history.model == Model::kLock &&
       Varies(history, &Operation::value, [](const Operation& op) { return op.acquires(); })) {

@@ -284,7 +284,7 @@ Value EventHistory::ToValue(const Edn& datum) {
       return history_.values.Text(datum.text);
     case Edn::Kind::kKeyword:
     case Edn::Kind::kSymbol:
-      return history_.values.Text(':' + datum.text);
+      return history_.values.Keyword(':' + datum.text);
     case Edn::Kind::kVector:
     case Edn::Kind::kMap:
       break;
@@ -461,7 +461,7 @@ bool EventHistory::FindKeys() {
                 misfit->number);
   }
   const auto shows_key = [&](const Operation& op) {
-    return ReturnsValue(op) || ComparesByKey(values, op);
+    return ReturnsValue(op) || op.function == Function::kAdd || ComparesByKey(values, op);
   };
   if (std::ranges::any_of(operations, shows_key)) TakeKeysFromValues();
   return true;

@@ -75,6 +75,8 @@ void ApplyOptions(const ReadOptions& options, History& history) {
     history.initial = kNil;
   } else if (error == std::errc() && stop == text.data() + text.size()) {
     history.initial = history.values.Number(number);
+  } else if (text.starts_with(':') && history.format == Format::kEvents) {
+    history.initial = history.values.Keyword(text);
   } else {
     history.initial = history.values.Text(text);
   }

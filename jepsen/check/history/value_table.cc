@@ -43,6 +43,10 @@ Value ValueTable::Text(std::string_view text) {
   return Intern(Kind::kText, 0, text);
 }
 
+Value ValueTable::Keyword(std::string_view text) {
+  return Intern(Kind::kText, kKeyword, text);
+}
+
 Value ValueTable::List(const std::vector<Value>& items) {
   return InternList(kSequence, items);
 }
@@ -108,9 +112,10 @@ std::string ValueTable::Show(Value value) const {
       return std::to_string(number(value));
     case Kind::kText: {
       const std::string_view all = text(value);
-      if (all.size() <= kShownBytes) return '"' + std::string(all) + '"';
-      return '"' + std::string(all.substr(0, kShownBytes / 2)) + "..." +
-             std::string(all.substr(all.size() - kShownBytes / 2)) + "\" (" +
+      const std::string quote = number(value) == kKeyword ? "" : "\"";
+      if (all.size() <= kShownBytes) return quote + std::string(all) + quote;
+      return quote + std::string(all.substr(0, kShownBytes / 2)) + "..." +
+             std::string(all.substr(all.size() - kShownBytes / 2)) + quote + " (" +
              std::to_string(all.size()) + " bytes)";
     }
     case Kind::kList:

@@ -33,6 +33,8 @@ class ValueTable {
 
   Value Number(std::int64_t number);
   Value Text(std::string_view text);
+  // A keyword or symbol of EDN, such as ":a". It has the kind of a Text(), but never equals one.
+  Value Keyword(std::string_view text);
   // A list, vector, or map (as a list of pairs, ordered by key) of other values.
   Value List(const std::vector<Value>& items);
   // Lists that are equal in any order, and never equal a List(). A map's items are pairs.
@@ -58,6 +60,8 @@ class ValueTable {
   std::size_t bytes() const { return kept_bytes_ + entries_.size() * kEntryBytes; }
 
  private:
+  // The `number` of a keyword. That of other text is 0.
+  static constexpr std::int64_t kKeyword = 1;
   // The `number` of a list.
   static constexpr std::int64_t kSequence = 0;
   static constexpr std::int64_t kSet = 1;

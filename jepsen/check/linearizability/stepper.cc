@@ -173,10 +173,15 @@ std::optional<State> Stepper::StepBank(Value state, const Operation& op) {
         if (both.size() == 2) pairs.emplace_back(both[0], both[1]);
       }
       std::sort(pairs.begin(), pairs.end());
+      std::int64_t total = 0;
       for (const auto& [account, balance] : pairs) {
-        if (values.number(balance) < 0) return std::nullopt;
+        std::int64_t amount = 0;
+        values.AsNumber(balance, amount);
+        if (amount < 0) return std::nullopt;
+        total = Plus(total, amount);
         next.insert(next.end(), {account, balance});
       }
+      if (history_.total.value_or(total) != total) return std::nullopt;
       return values.List(next);
     }();
   }

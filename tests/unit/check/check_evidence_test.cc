@@ -132,6 +132,31 @@ TEST(Values, OfMapsAndSetsHaveNoOrder) {
   EXPECT_EQ(reads("{1 2}", "[[1 2]]"), "INVALID");
 }
 
+TEST(Values, OfKeywordsDifferFromStrings) {
+  EXPECT_TRUE(Has(Checked(Done("write", ":a") + Done("read", "\":a\"")), "returned \":a\", which"));
+  EXPECT_TRUE(Has(Checked(Done("write", ":a") + Done("cas", "[1 2]")), "only have been :a ("));
+  ReadOptions options;
+  options.initial = ":a";
+  EXPECT_EQ(Headline(Done("cas", "[:a :b]") + Done("read", ":b"), options), "valid");
+}
+
+TEST(BankTotals, AreCheckedOrReportedAsUnknown) {
+  const std::string transfer = Done("transfer", "[0 1 3]");
+  const std::string after = Done("read", "{0 4, 1 4}");
+  EXPECT_EQ(Headline(Done("read", "{1 1, 0 7}") + transfer + after), "valid");
+  EXPECT_TRUE(Has(Headline(transfer + after), "valid, but the total is unknown"));
+  const auto with_total = [](int total) {
+    return Headline(R"({"format":"quorate-history-1","workload":"bank","total":)" +
+                    std::to_string(total) + R"(}
+{"op":1,"client":0,"f":"transfer","value":["a","b",1],"invoked":1,"returned":2,"type":"ok"}
+{"op":2,"client":0,"f":"read","invoked":3,"returned":4,"type":"ok","result":{"a":3,"b":5}}
+{"end":5}
+)");
+  };
+  EXPECT_EQ(with_total(8), "valid");
+  EXPECT_EQ(with_total(10), "INVALID");
+}
+
 TEST(Explanations, NameOnlyValuesThatTheWholeHistoryAllows) {
   const std::string cas = Done("cas", "[7 8]");
   EXPECT_TRUE(Has(Checked(Done("write", "1") + cas), "could only have been 1 ("));
@@ -209,6 +234,7 @@ TEST(Evidence, IsCheckedRejectedOrReported) {
   options.initial = "5";
   EXPECT_TRUE(Has(Headline(Done("enqueue", "1"), options), "but --init was ignored"));
   EXPECT_EQ(Headline(Done("enqueue", "1") + Done("drain", "nil", "[1]")), "valid");
+  EXPECT_EQ(Headline(Done("add", "[:a 1]") + Done("add", "[:b 1]")), "valid");
 }
 
 }  // namespace
