@@ -14,14 +14,14 @@ import sys
 
 
 def convert(source, target):
-    """Streams; lines that are no operations, or damaged, are passed over."""
+    """Raises ValueError for a corrupt line, because a partial history could get another verdict."""
     events = []
     with open(source, "rb") as lines:
-        for line in lines:
+        for number, line in enumerate(lines, 1):
             try:
-                op = json.loads(line)
+                op = json.loads(line) if line.strip() else None
             except ValueError:
-                continue
+                raise ValueError(f"line {number} of {source} is corrupt") from None
             if isinstance(op, dict) and op.get("model") in ("lock", "election", "expiry", "watch", "ranges"):
                 return
             if not isinstance(op, dict) or "op" not in op or op.get("f") == "read" and op.get("level", "strong") != "strong":
@@ -76,3 +76,5 @@ if __name__ == "__main__":
         convert(*sys.argv[1:3])
     except OSError as error:
         sys.exit(f"history.edn: {error.strerror}")
+    except ValueError as error:
+        sys.exit(f"history.edn was not written: {error}")

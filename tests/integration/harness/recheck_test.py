@@ -99,6 +99,12 @@ class Recheck(unittest.TestCase):
         )
         self.assertEqual(self.check("own.edn").returncode, 0)
 
+    def test_a_corrupt_history_is_not_exported(self) -> None:
+        (self.path / "own.jsonl").write_text('{"end":1}\n\n{"op":1,"cli\n', encoding="utf-8")
+        with self.assertRaisesRegex(ValueError, "line 3 of"):
+            edn.convert(self.path / "own.jsonl", self.path / "own.edn")
+        self.assertFalse((self.path / "own.edn").exists())
+
     def test_a_history_without_a_success_is_unknown(self) -> None:
         for outcome in (":info", ":fail"):
             self.assertIn("no operation succeeded", self.page(CYCLE.replace(":ok", outcome), 2))
