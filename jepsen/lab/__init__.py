@@ -8,6 +8,8 @@
     counter.py         the load: one key that is incremented, which also measures staleness
     history.py         the recent operations
     live_checker.py    runs quorate-check on the history every second
+    violations.py      the violations of the whole session
+    links.py           the faults of links
     faults.py          describes the active faults
     machines.py        disk and clock faults
     bugs.py            restarts the nodes with an injected bug

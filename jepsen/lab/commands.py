@@ -12,7 +12,7 @@ from lab.reader import BOUNDS_US, ERRORS, KEY, LEVELS, Operation, read, state_of
 from lab.session import Session
 from lab.session_saver import SessionSaver
 from lab.writer import write
-from net import OK, Condition
+from net import Condition
 
 SLOW = Condition("slow", ms=2000)  # older than the bounded reads allow
 NARROW = Condition("narrow", bytes_per_second=1000)  # less than the counter and its readers need
@@ -122,20 +122,21 @@ class Commands:
         delay = integer_field(1000, MAX_DELAY_US, request, "delay_us") if state == "slow" else 0
         pairs = ((one, other), (other, one))[: 1 + both]
         with self._change():
-            self.cluster.network.set(dict.fromkeys(pairs, Condition(state, ms=delay / 1000, bytes_per_second=rate)))
+            self.session.links.set(pairs, Condition(state, ms=delay / 1000, bytes_per_second=rate))
         return {}
 
     def _node(self, request: Json) -> Json:
         node = self.cluster[one_of(self.nodes, request, "node")]
+        links = self.session.links
         changes: dict[str, tuple[tuple[str, ...], Callable[[], None]]] = {  # the states that allow each change
             "kill": (("up", "paused"), node.kill),
             "start": (("down",), lambda: node.start(excused=True)),
             "pause": (("up",), node.pause),
             "resume": (("paused",), node.resume),
-            "isolate": (("up", "paused", "down"), lambda: self._set_all_links(node, Condition("cut"))),
-            "slow": (("up", "paused", "down"), lambda: self._set_all_links(node, SLOW)),
-            "narrow": (("up", "paused", "down"), lambda: self._set_all_links(node, NARROW)),
-            "reconnect": (("up", "paused", "down"), lambda: self._set_all_links(node, OK)),
+            "isolate": (("up", "paused", "down"), lambda: links.set_node(node.id, Condition("cut"))),
+            "slow": (("up", "paused", "down"), lambda: links.set_node(node.id, SLOW)),
+            "narrow": (("up", "paused", "down"), lambda: links.set_node(node.id, NARROW)),
+            "reconnect": (("up", "paused", "down"), lambda: links.reconnect(node.id)),
         }
         states, change = changes[one_of(tuple(changes), request, "do")]
         with self._change():
@@ -153,12 +154,9 @@ class Commands:
             self.session.machines.set(node, part, state)
         return {}
 
-    def _set_all_links(self, node: Node, condition: Condition) -> None:
-        self.cluster.network.set({pair: condition for pair in self.cluster.network.state() if node.id in pair})
-
     def _heal(self, _: Json) -> Json:
         with self._change():
-            self.cluster.network.heal()
+            self.session.links.heal()
             for node in self.cluster:
                 self.session.machines.heal(node)
                 if state_of(node) == "paused":
@@ -180,6 +178,8 @@ class Commands:
         key, value = text_field(request, "key"), text_field(request, "value")
         if key == KEY.decode():
             raise BadCommand(f"'{key}' is reserved for the counter: choose another key")
+        if key.encode().startswith(lock.SCENE_PREFIX):
+            raise BadCommand(f"keys that start with '{lock.SCENE_PREFIX.decode()}' are reserved for the scenes")
 
         def put(target: Node) -> Operation:
             command = wire.put_command(key.encode(), value.encode())
@@ -217,7 +217,7 @@ class Commands:
         try:
             return lock.run_demo(self.cluster[one_of(self.nodes, request, "node")])
         except lock.Interrupted as reason:
-            raise BadCommand(f"interrupted: {reason}") from None
+            raise BadCommand(str(reason)) from None
 
     def _global_key(self, request: Json) -> Json:
         leader, reader = (self.cluster[one_of(self.nodes, request, name)] for name in ("leader", "node"))
@@ -228,7 +228,7 @@ class Commands:
         try:
             return global_key.run_demo(leader, reader, cut_off)
         except lock.Interrupted as reason:
-            raise BadCommand(f"interrupted: {reason}") from None
+            raise BadCommand(str(reason)) from None
 
     def _publish_own(self, operation: Operation) -> Json:
         """Publishes an operation that the user made, so that a replay shows it too."""

@@ -13,14 +13,16 @@ from lab.reader import KEY, Operation
 from lab.writer import write
 
 MAX_VALUES = 10_000  # about an hour
+DEADLINE_MS = 500  # beyond the round trip. It is short, so that the next write goes to the next leader
 
 
 class Counter(threading.Thread):
     """The thread that increments the key through the current leader."""
 
-    def __init__(self, leader: Callable[[], Node | None], clock: Clock, history: History) -> None:
+    def __init__(self, leader: Callable[[], Node | None], clock: Clock, history: History, round_trip_ms: float) -> None:
         super().__init__(name="counter", daemon=True)
         self.leader, self.clock, self.history = leader, clock, history
+        self._deadline_ms = DEADLINE_MS + round(round_trip_ms)
         self.through = 0  # the node that acknowledged the newest number
         self._acknowledged: list[
             tuple[int, int]
@@ -35,7 +37,7 @@ class Counter(threading.Thread):
     def add(self, node: Node, amount: int) -> Operation:
         request = {"f": "add", "key": KEY.decode(), "value": amount, "node": node.id, "invoked": self.clock.now_us()}
         with self.history.writing(request):
-            added, _ = write(node, wire.increment_command(KEY, amount), request, self.clock)
+            added, _ = write(node, wire.increment_command(KEY, amount), request, self.clock, self._deadline_ms)
             if added["type"] == "ok":
                 self.through = node.id
                 self._acknowledged = [*self._acknowledged[-MAX_VALUES:], (added["result"], added["returned"])]

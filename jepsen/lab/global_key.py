@@ -6,9 +6,10 @@ from typing import Callable
 
 import wire
 from cluster import Node
-from lab.lock import Interrupted, call, execute
+from lab.lock import SCENE_PREFIX, Interrupted, call, execute
 
-PREFIX, KEY = b"flags/", b"flags/checkout"
+PREFIX = SCENE_PREFIX + b"flags/"
+KEY = PREFIX + b"checkout"
 READ_DEADLINE_MS = 20
 READ_INTERVAL = 0.002  # seconds
 SETTLE_TIMEOUT = 5.0  # seconds
@@ -35,7 +36,7 @@ def run_demo(leader: Node, reader: Node, cut_off: Callable[[], None]) -> dict[st
         until = time.monotonic() + SETTLE_TIMEOUT
         while not reads_locally(reader, b"on"):
             if time.monotonic() > until:
-                raise Interrupted(f"node {reader.id} does not read locally")
+                raise Interrupted(f"node {reader.id} does not read locally, and may be too far from the leader")
             time.sleep(READ_INTERVAL)
         cut_off()
         began = last_read = time.monotonic()

@@ -1,12 +1,13 @@
-"""The session's history in the format of jepsen/FORMAT.md. It keeps about ten minutes of writes and three minutes of reads."""
+"""The session's history in the format of jepsen/FORMAT.md. It keeps about ten minutes of writes and up to three of reads."""
 
 import contextlib
 import itertools
 import json
+import math
 import threading
 import time
 from collections import deque
-from typing import Any, Iterable, Iterator
+from typing import Any, Collection, Iterable, Iterator
 
 from lab.reader import Operation
 
@@ -24,6 +25,8 @@ class History:
         self._nodes, self._started = nodes, time.time_ns() // 1000
         self._lock = threading.Lock()
         self._last = 0
+        self.last_dropped = 0  # the highest number of an operation that is no longer kept
+        self._complete_since = 0  # the time after which no operation or event was dropped
         self._in_flight: list[Operation] = []  # writes whose outcome is not known yet
         self._numbers = itertools.count(FIRST_WRITER)
         self._writers: dict[int, int] = {}  # client id -> the end of its last write
@@ -37,7 +40,11 @@ class History:
         with self._lock:
             self._last += 1
             operation |= {"op": self._last, "client": self._client(operation)}
-            (self._reads if operation["f"] == "read" else self._writes).append(operation)
+            kept = self._reads if operation["f"] == "read" else self._writes
+            if len(kept) == kept.maxlen:
+                self.last_dropped = max(self.last_dropped, kept[0]["op"])
+                self._complete_since = max(self._complete_since, kept[0]["invoked"])
+            kept.append(operation)
         return operation
 
     @contextlib.contextmanager
@@ -73,13 +80,31 @@ class History:
     def add_event(self, line: Line) -> None:
         """Adds a node sample, a change of links or a fault. A fault is added again when it ends."""
         with self._lock:
+            if "sample" not in line and len(self._events) == EVENTS:
+                self._complete_since = max(self._complete_since, self._events[0].get("until", self._events[0]["at"]))
             (self._samples if "sample" in line else self._events).append(line)
 
-    def operations(self, after: int = 0) -> list[Operation]:
-        """Returns all writes, and the reads with a number above `after`."""
+    def operations(self, after: int = 0, also: Iterable[Operation] = ()) -> dict[int, Operation]:
+        """Returns all writes, the reads with a number above `after`, and the earlier operations in `also`, by number. The newest
+        reads come first, because a checker lists only the first violations."""
         with self._lock:
-            reads = itertools.takewhile(lambda read: read["op"] > after, reversed(self._reads))
-            return rebase_counter([*self._writes, *self._in_flight], list(reads))
+            reads = list(itertools.takewhile(lambda read: read["op"] > after, reversed(self._reads)))
+            operations = {one["op"]: one for one in (*self._writes, *self._in_flight, *reads)}
+            first = min((write["revision"] for write in self._writes if write["type"] == "ok"), default=math.inf)
+        for one in also:
+            operations.setdefault(one["op"], one)
+        return operations | {one["op"]: one for one in bridge_gaps(operations.values(), first)}
+
+    def caveats(self) -> list[str]:
+        """What a report of this history no longer covers, as clauses that follow its verdict."""
+        with self._lock:
+            seconds = math.ceil(self._complete_since / 1e6)
+        if not seconds:
+            return []
+        return [
+            f"this report is complete only after {seconds} s: of the time before, it has the violations that the lab "
+            "found while it ran, and only some operations and faults"
+        ]
 
     def events_and_samples(self) -> list[Line]:
         """Returns everything from add_event(), with only the latest record of each fault."""
@@ -103,12 +128,16 @@ class History:
         return "".join(json.dumps(line, separators=(",", ":")) + "\n" for line in (header, *lines))
 
 
-def rebase_counter(writes: list[Operation], reads: list[Operation]) -> list[Operation]:
-    """Makes a truncated history valid for the counter model, which starts at zero. The first successful write stands for all
-    earlier ones, and reads of earlier revisions are dropped."""
-    done = next((i for i, write in enumerate(writes) if write["type"] == "ok"), None)
-    if done is None:
-        return []
-    first = writes[done] | {"value": writes[done]["result"]}
-    retained = [read for read in reads if read.get("revision", first["revision"]) >= first["revision"]]
-    return [first, *writes[done + 1 :], *retained]
+def bridge_gaps(operations: Collection[Operation], first: float) -> Iterator[Operation]:
+    """Yields the operations that must change for the counter model, if the writes before the revision `first` are incomplete.
+
+    Each successful write up to that revision also stands for the missing ones before it. A read of an earlier write loses its
+    revision, so that its freshness is checked and its value is not."""
+    writes = [one for one in operations if one["f"] != "read" and one["type"] == "ok" and one["revision"] <= first]
+    total = 0
+    for write in sorted(writes, key=lambda one: one["revision"]):
+        yield write | {"value": write["result"] - total}
+        total = write["result"]
+    for one in operations:
+        if one["f"] == "read" and 0 < one.get("revision", 0) < first:
+            yield {name: value for name, value in one.items() if name != "revision"}

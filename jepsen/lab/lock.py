@@ -6,7 +6,8 @@ from typing import Callable
 import wire
 from cluster import Node
 
-LOCK, NOTE = b"lock", b"note"
+SCENE_PREFIX = b"quorate-lab/"  # of all keys that scenes write, so that the user's own keys stay unchanged
+LOCK, NOTE = SCENE_PREFIX + b"lock", SCENE_PREFIX + b"note"
 SESSION_TTL = 2.0  # seconds
 ACQUIRE_TIMEOUT = 10.0  # seconds
 DEADLINE_MS = 2000  # for one command

@@ -14,7 +14,7 @@ from lab.commands import Commands
 from lab.machines import Machines
 from lab.server import Server
 from lab.session import Session
-from lab.session_saver import SessionSaver
+from lab.session_saver import SessionSaver, reserve
 from net.profile import Placement, Profile
 from processes import undisturbed
 
@@ -35,6 +35,7 @@ def run(
     local one."""
     install_signal_handlers()
     with listen(port) as server:
+        directory = reserve(out) if out else None
         cluster = None
         try:
             with undisturbed():  # a signal here could leak the cluster's directory
@@ -53,7 +54,7 @@ def run(
                 if copy_of is not None:  # before the counter starts, because a reset would look like a violation
                     cluster_copy.delete_counter_key(cluster)
                 with Session(cluster, machines, bug) as session, Commands(
-                    session, SessionSaver(session, out)
+                    session, SessionSaver(session, directory)
                 ) as server.commands:
                     open_page(f"http://127.0.0.1:{server.server_port}/", browser)
                     print(addresses(cluster), flush=True)

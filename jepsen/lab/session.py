@@ -9,6 +9,7 @@ from lab.clock import Clock
 from lab.counter import Counter
 from lab.faults import FaultTracker, active_faults
 from lab.history import History
+from lab.links import Links
 from lab.live_checker import LiveChecker
 from lab.machines import Machines
 from lab.reader import BOUND_US, Operation, Reader, ReadParams, StatusReader, state_of
@@ -26,8 +27,10 @@ class Session:
         self.clock = Clock()
         self.stream = Stream()
         self.history = History(len(cluster.nodes), bug)
-        self.counter = Counter(self._leader, self.clock, self.history)
-        self._checker = LiveChecker(self.history, self.stream, self.clock)
+        self.links = Links(cluster.network)
+        placement = cluster.network.placement
+        self.counter = Counter(self._leader, self.clock, self.history, placement.profile.longest_ms if placement else 0)
+        self.checker = LiveChecker(self.history, self.stream, self.clock)
         self._strong = {
             node.id: Reader(node, ("strong",), self.clock, self.read_params, self.history.add) for node in cluster
         }
@@ -46,7 +49,7 @@ class Session:
         self.cluster.network.on_change.append(
             lambda links: self.history.add_event({"links": links, "at": self.clock.now_us()})
         )
-        for thread in (*self._strong.values(), *self._quick.values(), self.counter, self._checker, frames):
+        for thread in (*self._strong.values(), *self._quick.values(), self.counter, self.checker, frames):
             thread.start()
         return self
 
@@ -54,7 +57,7 @@ class Session:
         """The threads exit on their own. One that is waiting for a node exits at the latest when that node stops."""
         self.clock.stop()
         self.stream.close()
-        self._checker.join()  # it starts processes
+        self.checker.join()  # it starts processes
 
     def _run(self) -> None:
         for _ in self.clock.ticks(after=0.05):
@@ -102,6 +105,7 @@ class Session:
             "node": node,
             **region,
             "state": state,
+            "link_fault": self.links.fault_of(node),
             **reported,
             "value": self._values[node],
             "reads": [self._with_measured_age(read) for read in reads.values()],

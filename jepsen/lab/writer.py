@@ -5,11 +5,9 @@ from cluster import Node
 from lab.clock import Clock
 from lab.reader import ERRORS, Operation, outcome
 
-DEADLINE_MS = 500  # short, so that the next write goes to the next leader
-
 
 def write(
-    node: Node, command: bytes, request: Operation, clock: Clock, deadline_ms: int = DEADLINE_MS
+    node: Node, command: bytes, request: Operation, clock: Clock, deadline_ms: int
 ) -> tuple[Operation, wire.Token | None]:
     """Returns the completed operation, and its session token if it succeeded. A node that is not the leader rejects the
     write, and the operation has the `leader` that it named."""
@@ -19,7 +17,7 @@ def write(
             reply = connection.write(command, deadline_ms)
             token = connection.token(reply)
     except wire.NotSent:
-        return request | {"type": "fail"}, None
+        return request | {"type": "fail", "returned": clock.now_us()}, None
     except ERRORS:
         return request | {"type": "info"}, None
     done = request | {"returned": clock.now_us(), **outcome(reply)}

@@ -136,6 +136,12 @@ def box(page, selector):
     )
 
 
+def click(page, selector):
+    page.run(f"document.querySelector('{selector}').scrollIntoView({{ block: 'nearest' }})")
+    left, top, width, height = box(page, selector)
+    page.click(left + width / 2, top + height / 2)
+
+
 def mark(page):
     """The middle of the first thing on the axis that is red: the mark of a broken promise."""
     return page.run(

@@ -192,7 +192,7 @@ export function draw(past, moment) {
   for (const { x, y } of marks) mark([x, y], colour('false'), colour('paper'));
   const [read, known] = moment.proof?.ops ?? [];
   if (!known) return;
-  const ends = [spot(known, known.returned), spot(read, read.invoked)], says = [`${known.result} ${known.f === 'read' ? 'read' : 'written'}`, `read ${read.result}`];
+  const ends = [spot(known, known.returned), spot(read, read.invoked)], says = [`${known.result} ${known.f === 'read' ? 'read' : 'written'}`, `read ${read.result ?? 'no value'}`];
   join(...ends, colour('false'));
   ends.forEach((end, i) => {
     mark(end, colour('false'), colour('paper'));

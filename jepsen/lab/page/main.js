@@ -14,7 +14,7 @@ import { build as buildScrub } from './scrub.js';
 import { build as buildSceneList } from './scene_list.js';
 import { listen, live, order as send } from './server.js';
 import { speak } from './voice.js';
-import { brokenPromise, verdict } from './words.js';
+import { brokenPromise, excerpt, verdict } from './words.js';
 
 const SERIES_US = 5e6; // promises that are broken within it are one story
 const SLOWEST_US = 11e6; // that a message travels
@@ -22,8 +22,9 @@ const BEFORE_US = 1e6; // the first fault, a replay begins
 const NEWS_US = 30e6;  // who opens the page later is not led to a broken promise
 const ENDED = ['The lab has stopped.', 'Run its command again to start a new one.', []];
 const $ = (id) => document.getElementById(id);
+const complain = (message) => put($('complaint'), message);
 const past = new Past(), moment = new Moment(past, live);
-let chosen = 1, playing = null, picture = null, scrub = null, complaint = null, due = false, lag = Infinity, broken = 0, news = null, passed = 0, ended = false;
+let chosen = 1, playing = null, picture = null, scrub = null, due = false, lag = Infinity, broken = 0, news = null, passed = 0, ended = false;
 let toldAt = -Infinity; // of the last broken promise
 let had = ''; // the last bug that the nodes had
 
@@ -68,16 +69,15 @@ function show(violation) {
 }
 
 /** What was cannot be changed. */
-function change(command, fields) {
-  if (moment.at === null) return order(command, fields);
-  complaint = live ? 'You are viewing the past. Press Esc to return to the present and make changes.' : 'This is a read-only replay.';
-  redraw();
+function change(command, fields, onError = complain) {
+  if (moment.at === null) return order(command, fields, onError);
+  onError(live ? 'You are viewing the past. Press Esc to return to the present and make changes.' : 'This is a read-only replay.');
   return undefined;
 }
 
-/** undefined if it was refused, which the page then says. */
-async function order(command, fields, onError = (message) => { complaint = message; }) {
-  complaint = null;
+/** undefined if it was refused, which `onError` then says. */
+async function order(command, fields, onError = complain) {
+  complain('');
   try {
     return await send(command, fields);
   } catch (error) {
@@ -86,11 +86,14 @@ async function order(command, fields, onError = (message) => { complaint = messa
   }
 }
 
+/** A failure leaves the previous save's directory on display. */
 async function save() {
-  put($('saved'), 'Saving …');
-  const reply = await order('save');
-  put($('saved'), reply ? `Saved in ${reply.directory}: ` : '');
-  $('links').hidden = !reply;
+  put($('unsaved'), 'Saving …');
+  const reply = await order('save', {}, (message) => put($('unsaved'), `Not saved: ${message}`));
+  if (!reply) return;
+  put($('unsaved'), '');
+  put($('saved'), `Saved in ${reply.directory}: `);
+  $('links').hidden = false;
 }
 
 function choose(node) {
@@ -108,9 +111,10 @@ function build({ nodes }) {
   picture = buildPicture(nodes.length, {
     choose, link: (from, to, state, both, delay) => change('link', { from, to, state, both, delay_us: delay }),
   });
-  scrub = buildScrub(past, moment, { show, changed() { complaint = null; redraw(); } });
+  scrub = buildScrub(past, moment, { show, changed() { complain(''); redraw(); } });
   moment.follow();
   if (!live) scrub.whole();
+  if (!live && past.isExcerpt) put($('excerpt'), excerpt(past.begin));
   if (!live && moment.at === null) moment.go((past.faults[0]?.at ?? past.begin) - BEFORE_US);
   requestAnimationFrame(travel);
 }
@@ -124,7 +128,7 @@ function draw() {
   document.body.classList.toggle('past', moment.at !== null);
   picture.draw(frame, chosen);
   drawPanel(frame, frame.nodes[chosen - 1], moment.proof?.ops[0], moment.at !== null);
-  speak(said(frame), complaint, redraw);
+  speak(said(frame), redraw);
   sceneList.draw(playing?.scene);
   drawAxis(past, moment);
   scrub.draw();
@@ -163,5 +167,5 @@ function begin(scene) {
   if (!scrub) return;
   scrub.now();
   sceneList.visit(scene);
-  playing = play(scene, { choose, order, end: () => { playing = null; } }, playing?.leave());
+  playing = play(scene, { choose, order, again: () => begin(scene), end: () => { playing = null; } }, playing?.leave());
 }

@@ -2,7 +2,7 @@
 
 import { show as showCertificate } from './certificate.js';
 import { add, put } from './dom.js';
-import { answers, isAlone, isNarrow, isSlow, newest, readOf } from './frame.js';
+import { answers, newest, readOf } from './frame.js';
 import { answer, does, told, wrote } from './words.js';
 
 const AMOUNT = 100;
@@ -10,35 +10,42 @@ const $ = (id) => document.getElementById(id), rows = [...document.querySelector
 
 const machine = (part, bad, ...names) => ({ [part]: state }) => (
   state === bad ? [names[1], 'machine', { part, state: 'ok' }] : [names[0], 'machine', { part, state: bad }]);
+const links = (kind, action, ...names) => ({ link_fault: fault }) => (
+  fault === kind ? [names[1], 'node', { do: 'reconnect' }] : [names[0], 'node', { do: action }]);
 
 // What each button says of a node as it is in a frame, and the command and fields that it sends.
 const ORDERS = [
   ({ state }) => state === 'paused' ? ['Resume', 'node', { do: 'resume' }] : ['Pause', 'node', { do: 'pause' }],
   ({ state }) => state === 'down' ? ['Restart', 'node', { do: 'start' }] : ['Kill', 'node', { do: 'kill' }],
-  ({ node }, frame) => isAlone(frame, node) ? ['Reconnect', 'node', { do: 'reconnect' }] : ['Cut off', 'node', { do: 'isolate' }],
-  ({ node }, frame) => isSlow(frame, node) ? ['Reset links', 'node', { do: 'reconnect' }] : ['Slow links', 'node', { do: 'slow' }],
-  ({ node }, frame) => isNarrow(frame, node) ? ['Widen links', 'node', { do: 'reconnect' }] : ['Narrow links', 'node', { do: 'narrow' }],
+  links('cut', 'isolate', 'Cut off', 'Reconnect'),
+  links('slow', 'slow', 'Slow links', 'Reset links'),
+  links('narrow', 'narrow', 'Narrow links', 'Widen links'),
   machine('disk', 'slow', 'Slow disk', 'Reset disk'),
   machine('disk', 'full', 'Fill disk', 'Free disk'),
   machine('clock', 'fast', 'Speed up clock', 'Reset clock'),
 ];
 
-/** `order(command, fields)`. Returns what draws the panel for a node of a frame. */
+/** `order(command, fields, onError)`. Returns what draws the panel for a node of a frame. */
 export function build(order) {
-  let shown = null; // frame and node
+  let shown = null; // the node, and whether it is of the past
+  const outcomes = new Map(); // by node: {text, done} of its latest request
+  const drawOutcome = () => put($('said'), shown.past ? '' : outcomes.get(shown.node.node)?.text ?? '');
 
-  /** Asks the chosen node, and says what came of it. */
+  /** Asks the chosen node, and says what came of it in that node's panel. */
   async function ask(command, fields, say) {
-    const { node } = shown.node;
-    put($('said'), 'Sending …');
-    const reply = await order(command, { node, ...fields });
-    put($('said'), reply ? say(reply.operation, node) : '');
-    $('said').scrollIntoView({ block: 'nearest' });
+    const { node } = shown.node, outcome = { text: 'Sending …' };
+    outcomes.set(node, outcome);
+    drawOutcome();
+    const reply = await order(command, { node, ...fields }, (message) => { outcome.text = `Error: ${message}`; });
+    if (reply) outcome.text = say(reply.operation, node);
+    outcome.done = true;
+    drawOutcome();
+    if (node === shown.node.node) $('said').scrollIntoView({ block: 'nearest' });
   }
   const buttons = ORDERS.map((say) => {
     const button = add($('orders'), 'button', '');
     button.addEventListener('click', () => {
-      const [, command, fields] = say(shown.node, shown.frame);
+      const [, command, fields] = say(shown.node);
       order(command, { node: shown.node.node, ...fields });
     });
     return button;
@@ -55,11 +62,13 @@ export function build(order) {
   return (frame, node, broken, past) => {
     const seen = newest(frame);
     for (const id of ['orders', 'write']) $(id).inert = past;
-    if (past || shown?.node.node !== node.node || shown.node.state !== node.state) put($('said'), '');
-    shown = { frame, node };
+    const changed = shown?.node.node === node.node && shown.node.state !== node.state;
+    if (changed && outcomes.get(node.node)?.done) outcomes.delete(node.node);
+    shown = { node, past };
+    drawOutcome();
     put($('does'), does(node));
     put($('whom'), `Counter reads on node ${node.node}`);
-    buttons.forEach((button, i) => put(button, ORDERS[i](node, frame)[0]));
+    buttons.forEach((button, i) => put(button, ORDERS[i](node)[0]));
     buttons[0].disabled = node.state === 'down';
     if ($('bound').value !== String(frame.bound_us)) $('bound').value = frame.bound_us;
     $('bound').disabled = past;
@@ -70,7 +79,7 @@ export function build(order) {
       row.classList.toggle('false', broken?.node === node.node && broken.level === level);
       put(row.querySelector('output'), said);
       put(row.querySelector('.why'), why);
-      if (row.firstChild.open) showCertificate(row.querySelector('dl'), node.state === 'up' && readOf(node, level));
+      showCertificate(row.querySelector('dl'), node.state === 'up' && readOf(node, level));
     }
   };
 }

@@ -24,6 +24,7 @@ export class Past {
   };
 
   get faults() { return [...this.#faults.values()]; }
+  get isExcerpt() { return this.frames.length === KEPT.frames; }
   get begin() { return this.frames[0].at; }
   get end() { return this.frames.at(-1).at; }
 

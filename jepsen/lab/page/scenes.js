@@ -5,6 +5,7 @@
 //   act, orders            the button and its commands, in whose fields `node`, `leader` and `others` stand for node ids
 //   wait                   the text until {node} `serves` and `rejects` the given levels and `until` holds; without those, until a violation.
 //                          `until` gets the node ids, the commands' results, the leader `now`, and the amount `added` to the counter
+//   patience, otherwise    the seconds to wait for that after the commands (default: 10), and the text if it has not happened by then
 //   why, lesson            the explanation, and the text after healing. A scene without a lesson has nothing to heal
 //   bug                    the bug that is injected during the scene
 
@@ -62,6 +63,7 @@ export const SCENES = [{
   orders: [['link', { from: 'others', to: 'node', state: 'cut' }], ['add', { node: 'node', add: 1000 }]],
   wait: ['The write gets no acknowledgement. Would you retry?', 'Watch the counter while the other nodes elect a new leader.'],
   until: ({ added }) => added >= 1000,
+  otherwise: ['The counter has not grown by 1000.', 'This time, no leader has committed the write. A timeout allows either outcome.'],
   why: ['The write timed out, but it was committed.', 'The followers had stored it, and the next leader committed it. A plain retry would have added 1000 twice.'],
   lesson: 'Writes in a session carry a sequence number, so a retried write is applied only once.',
 }, {
@@ -74,7 +76,9 @@ export const SCENES = [{
   act: 'Take the lock and pause',
   orders: [['lock', { node: 'node' }]],
   wait: ['You hold the lock and are paused.', 'Without keep-alives, the lock expires after 2 s and another client takes it.'],
-  until: ({ unfenced }) => unfenced === 'yours',
+  until: ({ fenced, unfenced }) => fenced === 'theirs' && unfenced === 'yours',
+  patience: 0,
+  otherwise: ['Your late writes had an unusual result.', 'The value was “{fenced}” after your write with a fencing token, and “{unfenced}” after the one without.'],
   why: ['Your late write overwrote the new holder’s value.', 'A lock alone cannot stop a former holder. The same write with your fencing token ({yours}) was rejected, because the current token was {theirs}.'],
 }, {
   title: 'Global key',
@@ -86,7 +90,9 @@ export const SCENES = [{
   act: 'Cut node {node} off and write the key',
   orders: [['global', { leader: 'leader', node: 'node' }]],
   wait: ['Node {node} is cut off, and keeps reading the key.', 'The leader announces your write, and waits 250 ms before it executes it.'],
-  until: (cast) => 'written_ms' in cast,
+  until: ({ stopped_ms: stopped, written_ms: written }) => stopped <= written,
+  patience: 0,
+  otherwise: ['Node {node} returned the old value after the write completed.', 'Its last local read began {stopped_ms} ms after the cut, and your write completed after {written_ms} ms.'],
   why: ['Node {node} stopped answering before the write completed.', 'Its last local read began {stopped_ms} ms after the cut, and your write completed after {written_ms} ms.'],
   lesson: 'A global prefix makes strong reads local, and its writes pay by waiting.',
 }, {
@@ -100,6 +106,8 @@ export const SCENES = [{
   orders: [['machine', { node: 'node', part: 'disk', state: 'slow' }]],
   wait: ['Each write now waits 0.3 s for the disk of node {node}.', 'This can take half a minute: a leader acts after 10 s of slow writes, once it has led for 30 s.'],
   until: ({ node, now }) => now !== node,
+  patience: 45,
+  otherwise: ['Node {node} still leads, and writes stay slow.', 'A leader transfers leadership at most once in five minutes, and only if writes would be ten times as fast, which distant regions rule out.'],
   why: ['Node {node} transferred leadership to a faster node.', 'Writes no longer wait for the slow disk, because the other nodes form a majority.'],
   lesson: 'One slow disk delays writes only if it is the leader’s.',
 }, {
@@ -127,6 +135,7 @@ export const SCENES = [{
   act: 'Slow down the link to node {node}',
   orders: [['link', { from: 'leader', to: 'node', state: 'slow', delay_us: 2000000, both: true }]],
   wait: ['Messages reach node {node} 2 s late.', 'Watch the numbers on the link.'],
+  otherwise: ['The checker has found no stale read.', 'A read is stale only if it misses a write that is older than its limit, and a limit of 5 s allows this delay.'],
   why: ['Node {node} served a stale read, and the checker caught it.', 'The bug measures from a message’s arrival. A safe bound measures from the start of a round trip.'],
   lesson: 'Without the bug, a node behind a slow link rejects bounded reads that it cannot certify.',
 }];

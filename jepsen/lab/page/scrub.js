@@ -4,7 +4,7 @@ import { isWide, markAt, timeAt, widen } from './axis.js';
 import { put } from './dom.js';
 import { happenings } from './happenings.js';
 
-const SLACK = 6; // pixels that a press on a mark may move
+const SLACK = 6; // pixels that a press on a mark may move, or miss the end of the axis
 const AGAIN_US = 10e6;
 const $ = (id) => document.getElementById(id), axis = $('axis');
 
@@ -44,7 +44,7 @@ export function build(past, moment, on) {
     event.preventDefault();
     keys[event.key]();
   });
-  drag(after((at) => { moment.stop(); moment.go(at); }), after(on.show));
+  drag(past, after((at) => { moment.stop(); moment.go(at); }), after(on.show), now);
   $('before').addEventListener('click', () => step(-1));
   $('after').addEventListener('click', () => step(1));
   $('play').addEventListener('click', play);
@@ -65,8 +65,9 @@ export function build(past, moment, on) {
 }
 
 /** A finger that scrolls the page past the axis means neither: so nothing happens before it moves sideways, or is lifted. */
-function drag(go, open) {
+function drag(past, go, open, now) {
   let pressed = null; // where
+  const release = (x) => x >= axis.clientWidth - SLACK || timeAt(x) >= past.end ? now() : go(timeAt(x));
   const moves = ({ pointerId, offsetX }) => axis.hasPointerCapture(pointerId) && Math.abs(offsetX - pressed) > SLACK;
   axis.addEventListener('pointerdown', ({ pointerId, offsetX }) => {
     axis.setPointerCapture(pointerId);
@@ -78,9 +79,13 @@ function drag(go, open) {
     pressed = Infinity; // from now on each move counts
     go(timeAt(event.offsetX));
   });
+  axis.addEventListener('pointerup', ({ pointerId, offsetX }) => {
+    if (axis.hasPointerCapture(pointerId) && pressed === Infinity) release(offsetX);
+  });
   axis.addEventListener('click', ({ offsetX: x, offsetY: y }) => {
+    if (pressed === Infinity) return;
     const violation = markAt(x, y);
-    if (violation && pressed !== Infinity) open(violation);
-    else go(timeAt(x));
+    if (violation) open(violation);
+    else release(x);
   });
 }

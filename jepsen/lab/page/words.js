@@ -1,6 +1,6 @@
 // What the page says of a node and its answers. The headline: headline.js.
 
-import { isWaiting } from './frame.js';
+import { LEVELS, answers, isWaiting, nodeOf } from './frame.js';
 
 const BEHIND_US = 300_000;
 const nameOf = (level, boundUs) => level === 'bounded' ? `bounded read (at most ${boundUs / 1e6} s old)` : `${level} read`;
@@ -25,6 +25,12 @@ export function does({ node, state, role, term, leader }) {
   if (state !== 'up') return `${name} is ${state}.`;
   if (!role) return `${name} is starting.`;
   return role === 'leader' ? `${name} is the leader in term ${term}.` : leader ? `${name} follows node ${leader} in term ${term}.` : `${name} has no leader.`;
+}
+
+/** The read levels that a node serves. */
+export function serving(frame, id) {
+  const levels = LEVELS.filter((level) => answers(frame, nodeOf(frame, id), level));
+  return `Node ${id} serves ${new Intl.ListFormat('en-GB').format(levels) || 'no'} reads.`;
 }
 
 /** An answer to the visitor's question: the value or a rejection, and why. `seen`: the newest number on the page. */
@@ -74,14 +80,17 @@ export function brokenPromise({ checker, sentence, ops: [read, other] }) {
   const known = other.f === 'read' ? `node ${other.node} had returned ${other.result}` : `${other.result} was written`;
   const claim = read.certificate.age_us === undefined ? '' : ` The node certified the value as at most ${exactly(read.certificate.age_us)} old.`;
   const what = checker === 'certificates' ? 'The read met its level, but its certificate was wrong.' : `This ${nameOf(read.level, read.max_age_us)} violated its guarantee.`;
-  return [`Node ${read.node} answered ${read.result}, but ${known} ${exactly(read.invoked - other.returned)} before.`,
+  return [`Node ${read.node} answered ${read.result ?? 'with no value'}, but ${known} ${exactly(read.invoked - other.returned)} before.`,
     `${what}${claim} See operations #${read.op} and #${other.op} in the saved report.`];
 }
 
+export const excerpt = (begin) => (
+  `This replay starts at ${Math.floor(begin / 1e6)} s of the session. Earlier faults and violations are only in the report.`);
+
 /** `had`: the last bug, which explains what was false. */
 export function verdict({ checked, false: wrong, unjudged }, bug, had) {
-  if (unjudged) return `The latest operations could not be checked: ${unjudged}`;
-  const all = `${checked.toLocaleString('en')} operations checked, ${wrong ? wrong.toLocaleString('en') : 'no'} violation${wrong === 1 ? '' : 's'}`;
+  const totals = `${checked.toLocaleString('en')} operations checked, ${wrong ? wrong.toLocaleString('en') : 'no'} violation${wrong === 1 ? '' : 's'}`;
+  const all = unjudged ? `${totals}, but others could not be checked: ${unjudged}` : totals;
   if (bug) return `${all}. Injected bug: ${bug}`;
   return wrong && had ? `${all}. Earlier injected bug: ${had}` : all;
 }

@@ -9,10 +9,20 @@ from pathlib import Path
 from lab import replay
 from lab.reader import LEVELS
 from lab.stream import Stream
-from lab_support import TITLE, Lab, box, card, healthy, mark, press, window
+from lab_support import TITLE, Lab, box, card, click, healthy, mark, press, window
 from web_support import needs_browser
 
 SAID = "document.getElementById('said').textContent"
+# Holds back the page's next command until release() is called.
+HOLD_NEXT_COMMAND = """{
+  const real = fetch, held = new Promise((resolve) => { window.release = resolve; });
+  window.answered = false;
+  window.fetch = (...request) => {
+    window.fetch = real;
+    return held.then(() => real(...request)).finally(() => { answered = true; });
+  };
+}"""
+ENLARGE_TEXT = "document.querySelectorAll('nav, nav *, #legend').forEach((one) => { one.style.fontSize = '%s'; })"
 LAYOUTS = ((1280, 720, "light"), (920, 600, "dark"), (700, 900, "light"), (360, 800, "dark"))
 # The titles of the scenes that are on the screen and not covered by another element.
 VISIBLE_SCENES = """[...document.querySelectorAll('#scenes button')].filter((button) => {
@@ -55,13 +65,7 @@ def set_scheme(page, scheme):
     )
 
 
-def click(page, selector):
-    page.run(f"document.querySelector('{selector}').scrollIntoView({{ block: 'nearest' }})")
-    left, top, width, height = box(page, selector)
-    page.click(left + width / 2, top + height / 2)
-
-
-def recording_with_unsampled_violation():
+def recording_with_unsampled_violation(seconds=6):
     """Every frame shows node 2 rejecting bounded reads. Between two frames, it answered one with a stale value."""
 
     def read(node, level, at):
@@ -71,7 +75,7 @@ def recording_with_unsampled_violation():
         return request | {"type": "ok", "result": 470, "certificate": {"age_us": 1000}}
 
     stream = Stream()
-    for at in range(100_000, 6_000_000, 100_000):
+    for at in range(100_000, seconds * 1_000_000, 100_000):
         nodes = [
             {
                 "node": node,
@@ -104,11 +108,25 @@ class Replay(unittest.TestCase):
         self.assertEqual(page.run("document.querySelectorAll('.node b')[1].textContent"), "466")
         self.assertEqual(page.run("document.getElementById('bound').value"), "500000")
 
-    def test_the_headline_and_the_card_show_the_same_read(self):
+    def open(self, recording):
         with tempfile.TemporaryDirectory() as directory:
             file = Path(directory, "replay.html")
-            file.write_text(recording_with_unsampled_violation(), encoding="utf-8")
-            page = open_page(file.as_uri())
+            file.write_text(recording, encoding="utf-8")
+            return open_page(file.as_uri())
+
+    def test_a_long_session_says_what_it_lacks(self):
+        page = self.open(recording_with_unsampled_violation(seconds=312))
+        self.assertIn("This replay starts at 12 s", page.run("document.body.innerText"))
+
+    def test_every_part_of_a_result_opens_its_certificate(self):
+        page = self.open(recording_with_unsampled_violation())
+        self.assertNotIn("This replay starts", page.run("document.body.innerText"))
+        for level, part in zip(LEVELS, ("output", ".why", "b", ".mark")):
+            click(page, f"li[data-level={level}] {part}")
+            page.wait(f"document.querySelector('li[data-level={level}]').innerText.includes('operation')")
+
+    def test_the_headline_and_the_card_show_the_same_read(self):
+        page = self.open(recording_with_unsampled_violation())
         press(page, "Next event")
         self.assert_shows_violation(page)
         left, top, width, _ = box(page, "#axis")
@@ -137,6 +155,86 @@ class Newcomer(unittest.TestCase):
     def tearDown(self):
         self.assertEqual(self.page.complaints, [])
 
+    def choose(self, node):
+        click(self.page, f".node:nth-of-type({node})")
+        self.page.wait(f"document.getElementById('whom').textContent.endsWith('node {node}')")
+
+    def operate(self, node, *names):
+        """Presses these buttons of the node's panel, each once it appears."""
+        self.choose(node)
+        for name in names:
+            index = (
+                f"[...document.querySelectorAll('#orders button')].findIndex((one) => one.textContent === '{name}') + 1"
+            )
+            self.page.wait(index)
+            click(self.page, f"#orders button:nth-child({self.page.run(index)})")
+
+    def test_resetting_links_leaves_another_node_cut_off(self):
+        self.operate(2, "Cut off")
+        self.operate(3, "Slow links", "Reset links")
+        self.page.wait("document.getElementById('orders').textContent.includes('Slow links')")
+        for one, other, state, _ in self.lab.wait(bool)["links"]:
+            self.assertEqual(state, "cut" if 2 in (one, other) else "ok")
+
+    def test_a_slow_result_belongs_to_the_node_that_was_asked(self):
+        self.choose(1)
+        self.page.run(HOLD_NEXT_COMMAND)
+        click(self.page, "#read")
+        self.choose(2)
+        before = self.page.run(SAID)
+        self.page.run("release()")
+        self.page.wait("answered")
+        self.choose(1)
+        self.page.wait(f"{SAID}.startsWith('Node 1 ')")
+        self.choose(2)
+        self.assertEqual(self.page.run(SAID), before)
+
+    def test_large_text_covers_no_scene(self):
+        self.addCleanup(self.page.run, ENLARGE_TEXT % "")
+        self.page.run(ENLARGE_TEXT % "24px")
+        for number in range(9):
+            self.page.run(f"document.getElementById('scenes').children[{number}].scrollIntoView({{ block: 'center' }})")
+            self.assertIn(
+                self.page.run(f"document.querySelectorAll('#scenes b')[{number}].textContent"),
+                self.page.run(VISIBLE_SCENES),
+            )
+
+    def test_a_scene_survives_an_error_and_a_pause_and_keeps_the_focus(self):
+        for name in ("Expired lock", "Yours"):
+            press(self.page, name)
+        self.page.wait("document.activeElement.textContent === 'Take the lock and pause'")
+        self.page.run("document.getElementById('key').value = ''")
+        click(self.page, "#read")
+        self.page.wait(f"{SAID}.includes('must be text')")
+        self.page.run("document.getElementById('key').value = 'note'")
+        self.assertIn("You guessed", self.page.run("document.querySelector('header').innerText"))
+        self.assertNotIn("must be text", self.page.run("document.querySelector('header').innerText"))
+
+        self.page.run(HOLD_NEXT_COMMAND)
+        press(self.page, "Take the lock")
+        paused = self.lab.wait(bool)["through"]
+        self.operate(paused, "Pause")
+        self.page.wait(f"{TITLE} === 'The scene was interrupted: node {paused} is paused.'")
+        self.page.run("release()")
+        self.operate(paused, "Resume")
+        self.page.wait(f"{TITLE}.startsWith('You hold a lock,')")
+        press(self.page, "Leave")
+        self.page.complaints[:] = [one for one in self.page.complaints if "status of 400" not in one]
+
+    def test_every_scene_ends_and_says_what_happened(self):
+        stories = self.page.run(Path(__file__).with_name("lab_scenes.js").read_text(encoding="utf-8"))
+        self.assertEqual(len(stories), 9)
+        for scene, story in stories.items():
+            with self.subTest(scene):
+                self.assertRegex(story["unexpected"], "The injected bug some-bug can change this|no stale read")
+                self.assertRegex(story["unexpected"], r"The usual answer is “[^{]*\[(Heal it|Done)\]$")
+                self.assertNotRegex(story["healed"], "catching up|undefined")
+                self.assertIn("A command failed: no reply.", story["failed"])
+                self.assertIn("interrupted: node 1 is paused.", story["paused"])
+                self.assertRegex(story["killed"], "interrupted: node 1 is down.")
+                self.assertIn("interrupted: the link from node 2 to node 3 is narrow.", story["narrowed"])
+                self.assertTrue(story["restarted"])
+
     def test_a_write_succeeds_on_every_node(self):
         for node, button in (
             (1, "#write button"),
@@ -144,9 +242,7 @@ class Newcomer(unittest.TestCase):
             (3, "#write button"),
             (self.leader % 3 + 1, "#add"),
         ):
-            click(self.page, f".node:nth-of-type({node})")
-            self.page.wait(f"document.getElementById('whom').textContent.endsWith('node {node}')")
-            self.page.run(f"{SAID} = ''")
+            self.choose(node)
             click(self.page, button)
             self.page.wait(f"{SAID}.includes(':')")
             said = self.page.run(SAID)

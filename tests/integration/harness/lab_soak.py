@@ -82,7 +82,7 @@ def watch(sessions, port, seconds):
             since = time.monotonic()
             time.sleep(min(EVERY, seconds))
             done = lab.history._last
-            judge = lab._checker
+            judge = lab.checker
             heap = page.call("Runtime.getHeapUsage")["usedSize"] >> 20
             drawn = page.call("Runtime.evaluate", expression=FRAMES, awaitPromise=True, returnByValue=True)["result"][
                 "value"
@@ -93,7 +93,7 @@ def watch(sessions, port, seconds):
                         "s": round(time.monotonic() - begun),
                         "ops_per_s": round((done - before) / (time.monotonic() - since)),
                         "judged": judge._checked,
-                        "false": judge._violations,
+                        "false": judge._violations.counts.total(),
                         "lab_mib": memory(os.getpid()),
                         "nodes_mib": [memory(node.process.pid) for node in lab.cluster],
                         "page_heap_mib": heap,

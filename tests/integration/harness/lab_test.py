@@ -22,10 +22,10 @@ import browser
 from cluster import BIN
 from lab.clock import Clock
 from lab.faults import FaultTracker, active_faults
-from lab.history import History, rebase_counter
+from lab.history import History, bridge_gaps
 from lab.live_checker import LiveChecker, check
 from lab.stream import Stream
-from lab_support import PATIENCE, TITLE, Lab, answers, box, card, healthy, mark, press, visit, window
+from lab_support import PATIENCE, TITLE, Lab, answers, box, card, click, healthy, mark, press, visit, window
 from net import OK, Condition
 from processes import ROOT
 from support import Cluster
@@ -82,6 +82,16 @@ def look_back(page, pointer, at):
     x -= 20 + (page.run(WHEN) - at) * (width - 96) / 30  # 96: the row labels
     pointer.move(x, y)
     pointer.up(x, y)
+
+
+def drag_back_and_to_the_end(page, pointer):
+    left, top, width, height = box(page, "#axis")
+    end, y = left + width - 1, top + height / 2
+    pointer.down(end - 20, y)
+    pointer.move(end - 60, y)
+    page.wait(f"{WHEN} > 0")
+    pointer.move(end, y)
+    pointer.up(end, y)
 
 
 class LabTest(unittest.TestCase):
@@ -150,6 +160,7 @@ class LabTest(unittest.TestCase):
             (400, "'key' must be text", "write", {"node": 1, "key": "", "value": "v"}, {}),
             (400, "'value' must be text", "write", {"node": 1, "key": "k", "value": "\ud800"}, {}),
             (400, "is reserved for the counter", "write", {"node": 1, "key": "count", "value": "v"}, {}),
+            (400, "reserved for the scenes", "write", {"node": 1, "key": "quorate-lab/note", "value": "v"}, {}),
             (400, "'level' must be one of strong, bounded", "read", {"node": 1, "key": "k", "level": "any"}, {}),
             (400, "'state' must be one of ok, fast", "machine", {"node": 1, "part": "clock", "state": "full"}, {}),
             (400, "'max_age_us' must be one of", "bound", {"max_age_us": 2}, {}),
@@ -247,6 +258,8 @@ class LabTest(unittest.TestCase):
                     self.assertLess(page.run(value), now)
                     press(page, "Back to now")
                     page.wait(f"{TITLE}.includes('increments a counter')")
+                    drag_back_and_to_the_end(page, pointer)
+                    page.wait("!document.body.classList.contains('past')")
             page.run("document.getElementById('axis').focus()")
             page.key("PageUp")
             page.wait(f"{WHEN} > 0")
@@ -284,10 +297,15 @@ class LabTest(unittest.TestCase):
         )
 
     def test_a_lock_protects_by_its_number_only(self):
+        own = [{"node": self.leader, "key": key} for key in ("note", "lock")]
+        for key in own:
+            self.lab.order("write", **key, value="mine")
         status, answer = self.lab.post("lock", {"node": self.leader})
         self.assertEqual(status, 200, answer)
         self.assertLess(answer["yours"], answer["theirs"])
         self.assertEqual((answer["fenced"], answer["unfenced"]), ("theirs", "yours"))
+        for key in own:
+            self.assertEqual(self.lab.post("read", key | {"level": "eventual"})[1]["operation"]["result"], "mine")
 
     @needs_browser
     def test_a_scene(self):
@@ -329,12 +347,25 @@ class Bug(unittest.TestCase):
             self.replayed(f"{out}/replay.html")
 
             self.cured(lab)
+            self.saved_again(lab, pathlib.Path(out))
             lab.order("node", node=1, do="isolate")
             lab.order("node", node=2, do="pause")
             self.assertTrue(lab.left())
             with self.outlived(lab):
                 self.assertEqual(lab.end(), 128 + signal.SIGTERM)
             self.assertEqual(lab.left(), [])
+
+    def saved_again(self, lab, out):
+        """The first report stays, and a write that was never sent is a well-formed operation."""
+        first = (out / "report.html").read_bytes()
+        lab.order("node", node=3, do="kill")
+        lab.order("add", node=3, add=1)
+        saved = lab.post("save", {})[1]
+        self.assertEqual(saved["directory"], str(out / "save-2"))
+        self.assertEqual((out / "report.html").read_bytes(), first)
+        report = (out / "save-2" / "report.html").read_text(encoding="utf-8")
+        self.assertNotIn("could not be used", report)
+        self.assertIn(f">{lab.wait(bool, saved['id'], 'judged')['false']:,} violation", report)
 
     def cured(self, lab):
         """By the page's button, which is there once nothing else is broken."""
@@ -364,6 +395,8 @@ class Bug(unittest.TestCase):
             page.click(left + 40, top + 40)
             page.wait("document.getElementById('whom').textContent === 'Counter reads on node 1'")
             self.assertEqual(page.run(TITLE), "The lab has stopped.")
+            click(page, "#save")
+            page.wait("document.getElementById('unsaved').textContent.startsWith('Not saved: The lab has stopped')")
 
     def shown(self, lab, title):
         if browser.find():
@@ -438,13 +471,15 @@ class Interrupted(unittest.TestCase):
 
 
 class Histories(unittest.TestCase):
-    def test_that_are_cut_begin_at_nothing(self):
-        writes = [{"type": "info"}, {"type": "ok", "value": 1, "result": 40, "revision": 50}, {"type": "fail"}]
-        old, new, refused = {"result": 39, "revision": 49}, {"result": 40, "revision": 50}, {"type": "fail"}
-        self.assertEqual(
-            rebase_counter(writes, [old, new, refused]), [writes[1] | {"value": 40}, writes[2], new, refused]
+    def test_with_gaps_add_up(self):
+        old, first, later = (
+            {"f": "add", "type": "ok", "value": 1, "result": n, "revision": n + 10} for n in (7, 40, 41)
         )
-        self.assertEqual(rebase_counter(writes[:1], [old]), [])
+        stale, fresh = ({"f": "read", "type": "ok", "result": n, "revision": n + 10} for n in (39, 40))
+        self.assertEqual(
+            list(bridge_gaps([first, later, {"f": "add", "type": "info"}, stale, fresh, old], first["revision"])),
+            [old | {"value": 7}, first | {"value": 33}, {"f": "read", "type": "ok", "result": 39}],
+        )
 
     def test_have_a_write_under_way_as_one_of_unknown_outcome(self):
         """Else who has read it before it was done would seem to have invented it."""
@@ -457,11 +492,11 @@ class Histories(unittest.TestCase):
         told = {add("add", 1), add("read", 1)}
         with history.writing({"f": "add", "key": "count", "value": 1, "node": 1, "invoked": 0}):
             early = add("read", 2)
-            unknown = [one for one in history.operations() if one["op"] not in told | {early}]
+            unknown = [one for one in history.operations().values() if one["op"] not in told | {early}]
             self.assertEqual([one["type"] for one in unknown], ["info"])
             self.assertEqual(len(history.operations()), 4)
             written = add("add", 2)
-        self.assertEqual({one["op"] for one in history.operations()}, told | {early, written})
+        self.assertEqual(set(history.operations()), told | {early, written})
 
 
 class Judges(unittest.TestCase):
@@ -471,7 +506,9 @@ class Judges(unittest.TestCase):
         clock.ticks = lambda **_: range(2)
         told = []
         stream.publish = lambda _, judged: told.append((judged["checked"], judged.get("unjudged")))
-        with unittest.mock.patch("lab.live_checker.check", side_effect=[ValueError("it broke"), {"violations": []}]):
+        with unittest.mock.patch(
+            "lab.live_checker.check", side_effect=[ValueError("it broke"), {"violations": [], "checkers": []}]
+        ):
             LiveChecker(history, stream, clock).run()
         self.assertEqual(told, [(0, "it broke"), (1, None)])
 
@@ -480,11 +517,9 @@ class Judges(unittest.TestCase):
             hangs = pathlib.Path(directory, "quorate-check")
             hangs.write_text("#!/bin/sh\nexec sleep 1000\n", encoding="ascii")
             hangs.chmod(0o755)
-            with unittest.mock.patch("lab.live_checker.BIN", hangs.parent), unittest.mock.patch(
-                "lab.live_checker.LIMIT", 0.5
-            ):
+            with unittest.mock.patch("lab.live_checker.BIN", hangs.parent):
                 with self.assertRaisesRegex(ValueError, "did not answer within 0.5 s"):
-                    check("x" * 1_000_000)  # which it does not even read
+                    check("x" * 1_000_000, limit=0.5)  # which it does not even read
 
 
 class Streams(unittest.TestCase):

@@ -1,6 +1,6 @@
 """By hand: how soon the lab is up, how soon its headline tells of each kind of fault and what it says then, and every scene.
 
-    PYTHONPATH=jepsen:tests/integration python3 tests/integration/harness/lab_tour.py [DIRECTORY FOR SCREENSHOTS]
+    PYTHONPATH=jepsen:tests/integration python3 tests/integration/harness/lab_tour.py [DIRECTORY FOR SCREENSHOTS [LAB OPTION...]]
 """
 
 import itertools
@@ -59,14 +59,13 @@ def headlines(lab, page, pictures):
     print(f"the headline changes after {statistics.median(delays):.0f} ms at the median, {max(delays):.0f} ms at most")
 
 
-def scenes(lab, page, pictures):
+def scenes(page, pictures):
     """Plays every scene, alternating between desktop and phone sizes and between light and dark."""
     first = "document.querySelector('#acts button')?.textContent"
     titles = page.run("[...document.querySelectorAll('#scenes b')].map((title) => title.textContent)")
     for number, scene in enumerate(titles):
         page.size(*((1280, 720), (390, 844))[number % 2])
         page.scheme(("light", "dark")[number // 2 % 2])
-        lab.wait(healthy, lab.order("heal"))
         began = time.monotonic()
         press(page, scene)
         pressed = scene
@@ -80,15 +79,16 @@ def scenes(lab, page, pictures):
         print(f"{scene}: {time.monotonic() - began:.0f} s")
 
 
-def main(pictures=None):
+def main(pictures=None, *options):
     began = time.monotonic()
-    lab = Lab()
+    lab = Lab(*options)
     try:
-        lab.wait(healthy)
-        print(f"all nodes answer all levels after {time.monotonic() - began:.1f} s")
         with visit(lab) as page:
-            headlines(lab, page, pictures)
-            scenes(lab, page, pictures)
+            if not options:  # with an injected bug, some levels may never be served
+                lab.wait(healthy)
+                print(f"all nodes answer all levels after {time.monotonic() - began:.1f} s")
+                headlines(lab, page, pictures)
+            scenes(page, pictures)
             assert not page.complaints, page.complaints
     finally:
         lab.end()
