@@ -8,6 +8,7 @@ import os
 import re
 import resource
 import signal
+import selectors
 import socket
 import ssl
 import struct
@@ -195,11 +196,16 @@ class SmallBudget(HttpTest, ClusterTest):
         )
 
     def test_unfinished_bodies_leave_room_for_small_requests(self):
+        peers = selectors.DefaultSelector()
+        self.addCleanup(peers.close)
         for _ in range(100):
             peer = socket.create_connection(("127.0.0.1", self.port), TIMEOUT)
             self.addCleanup(peer.close)
             peer.sendall(b"PUT /v1/keys/k HTTP/1.1\r\nHost: localhost\r\nContent-Length: 1000000\r\n\r\n")
-        self.assertIn(b"--memory", peer.recv(4096))
+            peers.register(peer, selectors.EVENT_READ)
+        # With several threads, the rejected request need not be the last one.
+        (rejected, _), *_ = peers.select(TIMEOUT)
+        self.assertIn(b"--memory", rejected.fileobj.recv(4096))
         self.assertEqual(self.send(self.port, "/v1/keys/small", "PUT", "v").status, 200)
         self.assertEqual(self.send(self.port, "/v1/keys/small").read(), b"v")
         self.assertGreater(metric(self.node, 'http_rejections_total{limit="memory"}'), 0)
