@@ -7,8 +7,8 @@ import json
 import os
 import re
 import resource
-import signal
 import selectors
+import signal
 import socket
 import ssl
 import struct
