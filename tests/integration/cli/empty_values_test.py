@@ -34,7 +34,7 @@ MEANINGS = {
         "quorate txn": "range",
         "quorate watch": "previous",
         "quorated": "print-config",
-        "quorate-check": "json black-box",
+        "quorate-check": "json black-box nil-is-absent",
         "quorate-convert": "json verbose",
         "quorate-inspect": "json",
         "quorate-inspect backup": "test-restore verify",
