@@ -38,8 +38,7 @@ class BenchmarkPage(unittest.TestCase):
         result = page.read_comparison(page.ROOT)
         self.assertIsNone(conditions.etcd_warning(result["setup"]["versions"]["etcd"]))
         unmeasured = {workload.path[1] for workload in PUBLISHED if "etcd" not in workload.results(result)}
-        pending = set() if "later" in result else {"many-keys", "ceilings", *bench.ROW_SETS["calls"]}
-        self.assertEqual(unmeasured - pending, set())
+        self.assertEqual(unmeasured, set())
 
     def test_no_result_is_from_a_quick_trial(self):
         paths = list((page.ROOT / page.RESULT).parent.glob("benchmarks*.json"))

@@ -48,6 +48,10 @@ def new_connections(clients: Clients, calls: Sequence[Call]) -> Work:
     return lambda: [perform(call) for call in calls]
 
 
+# A real client's first keep-alive comes a part of its TTL after it connects. One on a new connection is never batched.
+FLEET_CONNECTION_SECONDS = 1.2
+
+
 def fleet(per_second: int) -> Schedule:
     """Each lease has its own connection to one of the members. The keep-alives arrive evenly, regardless of replies."""
 
@@ -67,6 +71,7 @@ def fleet(per_second: int) -> Schedule:
         for owner in owners.values():
             owner.shared(KEEP_ALIVE)
             owner.connection.flush()
+        time.sleep(FLEET_CONNECTION_SECONDS)
         return work
 
     return schedule
