@@ -106,7 +106,7 @@ template <typename Reply, typename ReadHere, typename AskLibrary>
 void LocalReads::ConfirmAndRead(UserClient& user, const ReadOptions& options, ReadHere read_here,
                                 AskLibrary ask_library, Done<Reply> done) {
   Confirm(user, options,
-          [keep = user.shared_from_this(), options, began = Clock::now(),
+          [keep = user.shared_from_this(), options = options, began = Clock::now(),
            read_here = std::move(read_here), ask_library = std::move(ask_library),
            done = std::move(done)](const Proof& proof) mutable {
             std::optional<Reply> reply = proof ? read_here(options, proof) : std::nullopt;

@@ -162,6 +162,13 @@ wire::Error MissingRoleError(const storage::Applied& applied) {
                                Quoted(name)));
 }
 
+wire::Error OtherPrefixError() {
+  return MakeError(wire::INVALID,
+                   "history is already on for another prefix, which `quorate history status` "
+                   "shows. To change the prefix, first run `quorate history off`, which "
+                   "discards all past versions");
+}
+
 wire::Error TooManyPrefixesError() {
   return MakeError(wire::TOO_MANY,
                    fmt::format("there can be at most {} global prefixes. Remove one, or use a "
@@ -250,10 +257,7 @@ wire::Error WriteError(const storage::Applied& applied, const Request& request,
     case Outcome::kNoHistory:
       return NoHistoryError(history, request);
     case Outcome::kOtherPrefix:
-      return MakeError(wire::INVALID,
-                       "history is already on for another prefix, which `quorate history status` "
-                       "shows. To change the prefix, first run `quorate history off`, which "
-                       "discards all past versions");
+      return OtherPrefixError();
     case Outcome::kIdempotencyKeyReused:
       return MakeError(wire::INVALID, wire::CAUSE_IDEMPOTENCY_KEY_REUSED,
                        "this idempotency key was already used for a different write. No changes "
