@@ -55,7 +55,7 @@ def notes(saved: Any) -> str:
     lines = [tables.failures(measured(saved), SYSTEMS)]
     if later := saved.get("later"):
         lines.append(
-            f"The rows {', '.join(f'`{row}`' for row in later['rows'])} are from a later run with "
+            f"The rows {', '.join(f'`{row}`' for row in later['rows'])} are from later runs with "
             f"{programs(later['setup'])}, on {later['setup']['processor']}."
         )
     if overwrites := saved["state"].get("overwrites"):
