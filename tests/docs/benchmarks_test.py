@@ -75,7 +75,7 @@ class BenchmarkPage(unittest.TestCase):
         files = page.generate(root)
         self.assertIn("| Puts | Native | 7 | 3 |  |  |\n| Puts, 5 million keys | Native | 7 | 3 |", files[page.README])
         for part in (
-            "The rows `puts`, `calls-grpc`, `many-keys` are from a later run",
+            "The rows `puts`, `calls-grpc`, `many-keys` are from later runs",
             "|\n| etcd gRPC | Delete | 40 | 10 | **0.25** |\n| etcd gRPC | Put | 20 | 10 | **0.5** |\n\n",
         ):
             self.assertIn(part, files[page.PAGE])
