@@ -163,7 +163,7 @@ CASES = [
     Case("Lease grant, 16 in flight", [GRPC], repeated(Call("grant")), 600, pipelined(16)),
     Case("Lease revoke", APIS, revokes, 150),
     Case("Lease revoke, 16 in flight", [GRPC], revokes, 600, pipelined(16)),
-    Case("Lease time to live", APIS, on_leases("read-lease"), 300),
+    Case("Reading a lease", APIS, on_leases("read-lease"), 300),
     Case("Keep-alives of one caller, in turn", APIS, on_leases("renew"), 200),
     Case("Keep-alives of one caller, in turn, at a follower", [GRPC], on_leases("renew"), 200, at_follower=True),
     Case("Keep-alives, 64 in flight", [GRPC], on_leases("renew"), 1200, pipelined(64)),
