@@ -20,9 +20,9 @@ file(STRINGS ${NGHTTP2_INCLUDE_DIR}/nghttp2/nghttp2ver.h nghttp2_version REGEX "
 string(REGEX MATCH "[0-9]+\\.[0-9.]+" nghttp2_version "${nghttp2_version}")
 
 if(CMAKE_CXX_COMPILER_ID STREQUAL GNU)
-  quorate_check_version(GCC "${CMAKE_CXX_COMPILER_VERSION}" 12)
+  quorate_check_version(GCC "${CMAKE_CXX_COMPILER_VERSION}" 16)
 else()
-  quorate_check_version(${CMAKE_CXX_COMPILER_ID} "${CMAKE_CXX_COMPILER_VERSION}" 14)
+  quorate_check_version(${CMAKE_CXX_COMPILER_ID} "${CMAKE_CXX_COMPILER_VERSION}" 22)
 endif()
 quorate_check_version(RocksDB "${RocksDB_VERSION}" 7.8)
 quorate_check_version(Boost "${Boost_VERSION}" 1.74)
