@@ -32,6 +32,7 @@ from poller import Poller
 from processes import BIN, DIE_WITH_PARENT, ROOT, spawn, start_of, undisturbed  # some of them for those who import this module
 
 ASKED_FOR = (0, -signal.SIGKILL, -signal.SIGTERM)  # exit codes
+STOPS = {signal.SIGKILL: "down", signal.SIGTERM: "stopping", signal.SIGSTOP: "paused"}  # a node's state after each signal
 # Of clients: flag -> variable.
 CREDENTIALS = {f"--tls-{what}": f"QUORATE_TLS_{what.upper()}" for what in ("authority", "ca", "certificate", "key", "name")} | {
     "--user": "QUORATE_USER"}  # its secret is in QUORATE_SECRET
@@ -159,6 +160,7 @@ class Node:
         self._log_start = 0     # the offset at which the output of its latest process begins
         self.crash_kind = ""    # set by a fault that did more than SIGKILL, until the next start: see report/coverage.py
         self.before_start = None  # called with this node
+        self.on_stop = None     # called with this node and a value of STOPS, after such a signal and before each start
 
     def plant(self, bug):
         """From its next start on it has this known bug; "" for none."""
@@ -231,6 +233,8 @@ class Node:
             self.note_crash()
         if self.before_start:
             self.before_start(self)
+        if self.on_stop:  # It may have exited by itself.
+            self.on_stop(self, "down")
         self.crash_kind = ""
         with open(self.log_path, "ab") as log:
             self._log_start = os.fstat(log.fileno()).st_size
@@ -257,6 +261,8 @@ class Node:
     def signal(self, number):
         if self.running:
             self.process.send_signal(number)
+            if self.on_stop and number in STOPS:
+                self.on_stop(self, STOPS[number])
 
     def kill(self):
         """SIGKILL, and waits for the end, so that the ports and the LOCK are free afterwards."""
@@ -504,7 +510,7 @@ class Cluster:
             code, _, error = self.quorate(*words, env={**os.environ, **self.operator})
             errors.append(error.decode(errors="replace"))
             return code == 0
-        wait_until(succeeds, 20, lambda: f"`quorate {' '.join(words)}` failed: {errors[-1]}\n" + self.logs())
+        wait_until(succeeds, 20, lambda: f"quorate {' '.join(words)} failed: {errors[-1]}\n" + self.logs())
 
     def logs(self):
         return "\n".join(node.log_tail() for node in self)

@@ -115,7 +115,7 @@ Report Check(History& history, const CheckOptions& options) {
   if (searchable) AddCaveats(FindUncheckedEvidence(history), report);
   NoteOtherReadings(history, options, report);
   if (history.external) report.AddCaveat("only safety was checked", ": the faults are unknown");
-  if (history.format == Format::kQuorate && history.end == kNever) {
+  if (history.is_from_harness && history.end == kNever) {
     report.AddCaveat("the history has no \"end\"", ": the test did not finish");
   }
   if (history.format == Format::kEvents) {

@@ -63,42 +63,62 @@ class Stalls(contextlib.ExitStack):
 
 
 class Sampler:
-    """Asks every node how it is, several times a second, each from a thread of its own: one that hangs holds up no other."""
+    """Asks every node how it is, several times a second, each from a thread of its own: one that hangs holds up no other.
+    It also records each stop at once, because a restart can fit between two samples."""
 
     EVERY = 0.1  # seconds
     FIELDS = ("role", "term", "leader", "commit", "applied", "age_us")
 
     def __init__(self, cluster, recording):
-        self.cluster, self.recording = cluster, recording
+        self.nodes, self.recording = list(cluster.all_nodes), recording
+        self._answered = {node.id: node.process for node in self.nodes}  # the latest process that is known to have started
+        self._terminated = {}  # the latest process that got SIGTERM
         self._stopping = threading.Event()
         self._threads = [threading.Thread(target=self._watch, args=(node,), name=f"sampler-{node.id}", daemon=True)
-                         for node in cluster.all_nodes]
+                         for node in self.nodes]
 
     def __enter__(self):
-        for thread in self._threads:
+        for node, thread in zip(self.nodes, self._threads):
+            node.on_stop = self._record_stop
             thread.start()
         return self
 
     def __exit__(self, *_):
         self._stopping.set()
-        for thread in self._threads:
+        for node, thread in zip(self.nodes, self._threads):
+            node.on_stop = None
             thread.join()
+
+    def sample_once(self):
+        """Needs no threads."""
+        for node in self.nodes:
+            with node.poller() as poller:
+                self._sample(node, poller)
 
     def _watch(self, node):
         with node.poller() as poller:
             while not self._stopping.wait(self.EVERY):
-                at = self.recording.now_us()
-                try:
-                    says = self._state(node, poller)
-                except (OSError, ValueError):  # it ended, or was stopped, half-way through its answer
-                    continue
-                if says:
-                    self.recording.emit({"sample": node.id, "at": at, **says})
+                self._sample(node, poller)
 
-    def _state(self, node, poller):
-        if node.paused:
-            return {"role": "paused"}
+    def _record_stop(self, node, role):
+        if role == "stopping":
+            self._terminated[node.id] = node.process
+        self.recording.emit({"sample": node.id, "at": self.recording.now_us(), "role": role})
+
+    def _sample(self, node, poller):
+        at, process, status = self.recording.now_us(), node.process, None
+        if not self._stopped(node):
+            with contextlib.suppress(OSError, ValueError):  # it ended, or was stopped, half-way through its answer
+                status = poller.status()
+        if status:
+            self._answered[node.id] = process
+            state = {name: status[name] for name in self.FIELDS if status.get(name) is not None}
+        else:  # A new process is down until its first answer.
+            state = {"role": self._stopped(node) or ("unreachable" if node.process is self._answered[node.id] else "down")}
+        self.recording.emit({"sample": node.id, "at": at, **state})
+
+    def _stopped(self, node):
+        """The state of a node that is not asked, or None."""
         if not node.running:
-            return {"role": "down"}
-        status = poller.status()
-        return status and {name: status[name] for name in self.FIELDS if status.get(name) is not None}
+            return "down"
+        return "paused" if node.paused else "stopping" if node.process is self._terminated.get(node.id) else None

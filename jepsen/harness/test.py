@@ -298,6 +298,7 @@ def _prove(plan, proof, recording, runner, health, tell):
     tell("checking that the cluster still serves ...")
     rejected = rejections.unexplained(health.samples if health else [], runner.faults, plan.recovery)
     try:
+        Sampler(runner.cluster, recording).sample_once()  # A report shows the nodes at the start of a failed proof.
         return [proof.conclude(recording.now_us(), not runner.errors, rejected)]
     except KeyboardInterrupt:
         plan.interrupted = True

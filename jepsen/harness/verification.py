@@ -49,7 +49,7 @@ def run_once(cluster: Any, wait: int) -> Result:
             start_new_session=True,
         )
     except subprocess.TimeoutExpired:
-        return Result("incomplete", "`quorate verify` did not finish")
+        return Result("incomplete", "quorate verify did not finish")
     return interpret(done.returncode, done.stdout, done.stderr)
 
 

@@ -120,8 +120,9 @@ class TornWrite(_hook.Hooked, _Kill):
             node.crash_kind = "torn-write" if str(node.id) in torn else ""
             node.kill()
             node.hook.tear(0)
-        return Fault([node.id for node in victims], f"node {', '.join(torn) or '-'} crashed during a write"
-                     + (f", {len(victims) - len(torn)} outside a write" if len(torn) < len(victims) else ""))
+        fates = {"crashed during a write": torn,
+                 "was killed outside a write": [str(node.id) for node in victims if str(node.id) not in torn]}
+        return Fault([node.id for node in victims], "; ".join(f"node {', '.join(ids)} {fate}" for fate, ids in fates.items() if ids))
 
 
 class RollingRestart(Nemesis):

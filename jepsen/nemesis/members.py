@@ -18,12 +18,13 @@ class CliNemesis(Nemesis):
     hold = (4.0, 10.0)
     needs_majority = True
     TIMEOUT = 60.0  # seconds for the remaining commands once all other faults are healed
+    detail = "node {}"  # for the history, with the victim's ID
     last_stderr = b""
 
     def begin(self) -> Fault:
         node = self.victim()
         self.work = self.procedure(node)
-        return Fault([node.id], self.help)
+        return Fault([node.id], self.detail.format(node.id))
 
     def victim(self) -> Node:
         return self.some(1)[0]
@@ -81,6 +82,7 @@ class Replace(CliNemesis):
     name = "replace"
     of = "members"
     help = "a node loses its disk, and `quorate member replace` brings it back with an empty one"
+    detail = "node {} loses its disk and is replaced"
 
     def procedure(self, node: Node) -> Generator[float, None, None]:
         self.wipe_and_restart(node)
@@ -91,6 +93,7 @@ class Members(CliNemesis):
     name = "members"
     of = "members"
     help = "a member is demoted, promoted, removed, and added again with an empty disk"
+    detail = "node {} is demoted, promoted, removed and added again"
 
     def procedure(self, node: Node) -> Generator[float, None, None]:
         yield from self.run_command("member", "demote", str(node.id))
@@ -147,6 +150,7 @@ class Transfer(CliNemesis):
     name = "transfer"
     of = "members"
     help = "leadership is transferred to another member"
+    detail = "node {} transfers leadership"
     hold = (0.5, 2.0)
 
     def victim(self) -> Node:

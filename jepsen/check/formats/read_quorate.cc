@@ -283,6 +283,11 @@ class Line {
       }
       case Tag("external"):
         return json_.Bool(history_.external);
+      case Tag("args"):
+        history_.is_from_harness |= is_header_;
+        return json_.Skip();
+      case Tag("partial"):
+        return ReadPartial();
       case Tag("timeout_us"):
         return ReadTime(json_, history_.timeout);
       case Tag("recovery_us"):
@@ -339,6 +344,14 @@ class Line {
       default:
         return json_.Skip();
     }
+  }
+
+  bool ReadPartial() {
+    if (!is_header_) return json_.Skip();
+    bool is_partial = false;
+    if (!json_.Bool(is_partial)) return false;
+    if (is_partial) CountCaveat(history_.caveats, "the history is partial");
+    return true;
   }
 
   bool ReadNodes() {

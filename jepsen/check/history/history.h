@@ -116,8 +116,8 @@ struct Operation {
   Outcome outcome = Outcome::kInfo;
   Level level = Level::kStrong;
   OnUnmet on_unmet = OnUnmet::kWait;
-  bool local = false;  // the level is strong-local
-  bool impatient = false;  // the client chose to give up early, so an error is no outage
+  bool local = false;         // the level is strong-local
+  bool impatient = false;     // the client chose to give up early, so an error is no outage
   Port port = Port::kNative;  // of `node`
   bool stays = false;         // a watcher that waits at `node` even if that is silent
   bool has_result = false;
@@ -138,8 +138,8 @@ struct Operation {
   std::uint64_t ttl_us = kAbsent;       // of a write: the key goes after so long
   std::uint64_t if_revision = kAbsent;  // of a transfer: the source account's, else it did nothing
   std::uint64_t snapshot = 0;           // of a transaction: the index that it read
-  std::uint32_t sessions = 1;  // of an acquisition: how many it tried to open
-  Time queued = kNever;    // of an acquisition: it had its place in the queue by then
+  std::uint32_t sessions = 1;           // of an acquisition: how many it tried to open
+  Time queued = kNever;                 // of an acquisition: it had its place in the queue by then
   Time deadline = kNever;  // of an acquisition that respects the queue: it waits until then
   Certificate certificate;
 
@@ -147,7 +147,9 @@ struct Operation {
   bool is_read() const { return function == Function::kRead; }
   // A strong-local read that its node answered alone.
   bool is_local_read() const { return local && certificate.keys_current; }
-  bool acquires() const { return function == Function::kAcquire || function == Function::kCampaign; }
+  bool acquires() const {
+    return function == Function::kAcquire || function == Function::kCampaign;
+  }
   bool releases() const { return function == Function::kRelease || function == Function::kResign; }
   bool is_page() const { return function == Function::kWatch || function == Function::kFollow; }
   bool only_observes() const { return is_read() || compared_unequal; }
@@ -197,6 +199,7 @@ struct History {
   Format format = Format::kQuorate;
   Model model = Model::kUnknown;
   bool external = false;              // the faults are unknown, so only safety can be judged
+  bool is_from_harness = false;       // which ends the history of a complete test with "end"
   bool other_database = false;        // the tested database is not Quorate
   std::uint32_t nodes = 0;            // 0: not known
   std::optional<std::int64_t> total;  // of a bank

@@ -35,7 +35,7 @@ std::string Describe(const History& history, const Operation& op) {
 std::string Duration(Time microseconds) {
   char text[40];
   if (microseconds < 1'000) {
-    std::snprintf(text, sizeof text, "%lld us", static_cast<long long>(microseconds));
+    std::snprintf(text, sizeof text, "%lld µs", static_cast<long long>(microseconds));
   } else if (microseconds < 999'500) {  // more would be rounded to 1e+03
     std::snprintf(text, sizeof text, "%.3g ms", static_cast<double>(microseconds) / 1e3);
   } else {

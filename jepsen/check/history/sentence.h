@@ -12,7 +12,7 @@ namespace quorate::check {
 std::string Called(const History& history, const Operation& operation);
 // "read #812 by client 3 returned 7", "write #9 of 4 by client 2".
 std::string Describe(const History& history, const Operation& operation);
-// "1.93 s", "200 ms", "1.5 ms", "310 us".
+// "1.93 s", "200 ms", "1.5 ms", "310 µs".
 std::string Duration(Time microseconds);
 // A key as it was written, without quotes.
 std::string PlainText(const ValueTable& values, Value value);

@@ -71,7 +71,7 @@ class Run:
             wait_until(
                 lambda: self._cluster.quorate(*words.split(), env={**os.environ, **self._cluster.operator})[0] == 0,
                 TIMEOUT,
-                f"`quorate {words}` failed",
+                f"quorate {words} failed",
             )
         # A strong read makes each node apply the users before any client is judged by them.
         operator = self._caller("operator")

@@ -30,7 +30,7 @@ def freshness(read: Json, ledger: Ledger) -> Problems:
         required["the client's session guarantee"] = _seen_before(read, ledger)
     for name in ("max_age", "client_age"):
         if name in read:
-            required[f"its {name} of {read[name]} us"] = ledger.committed.before(
+            required[f"its {name} of {read[name]} µs"] = ledger.committed.before(
                 read["began"] - read[name] * CLOCK_RATE
             )
     for reason, index in required.items():

@@ -6,6 +6,7 @@ import subprocess
 import threading
 import time
 from collections.abc import Callable
+from dataclasses import dataclass
 from typing import Protocol, TypeVar
 
 import wire
@@ -20,7 +21,8 @@ NO_WRITE, NO_READ, NO_DELIVERY, NO_HANDOVER, NO_EXPIRY = CAUSES = (
     "no-expiry",
 )
 PAUSE = 0.2  # seconds between two attempts
-MAX_ERROR = 300  # characters
+MAX_ERROR = 600  # characters
+MAX_ERRORS = 10  # that a violation lists
 
 Result = TypeVar("Result")
 
@@ -42,12 +44,22 @@ FAILURES = (
 )
 
 
-class Unmet(Exception):
-    """All attempts have failed. `cause` is one of CAUSES."""
+@dataclass
+class Repeats:
+    """The attempts that failed with one error. The times are those of time.monotonic()."""
 
-    def __init__(self, cause: str, sentence: str) -> None:
+    first: float
+    last: float = 0
+    count: int = 0
+
+
+class Unmet(Exception):
+    """All attempts have failed. `cause` is one of CAUSES. `errors` keeps the most recent errors, the latest last."""
+
+    def __init__(self, cause: str, sentence: str, errors: dict[str, Repeats]) -> None:
         super().__init__(sentence)
         self.cause = cause
+        self.errors = sorted(errors.items(), key=lambda item: item[1].last)[-MAX_ERRORS:]
 
 
 class Target(Protocol):
@@ -70,20 +82,26 @@ class Attempts:
 
     def insist(self, cause: str, call: str, target: Target, attempt: Callable[[], Result]) -> Result:
         """Returns the first result of `attempt`, or raises Unmet."""
+        errors: dict[str, Repeats] = {}
         while True:
             try:
                 result = attempt()
                 self.succeeded.append(call)
                 return result
             except FAILURES as error:
-                last_error = describe(error)
+                last_error, now = describe(error), time.monotonic()
+            repeats = errors.setdefault(last_error, Repeats(now))
+            repeats.last, repeats.count = now, repeats.count + 1
             with contextlib.suppress(OSError):
                 target.close()
             if not target.node.running:
-                raise Unmet(cause, f"{call} {target} failed, because the node exited with {target.node.last_exit()}")
+                raise Unmet(
+                    cause, f"{call} {target} failed, because the node exited with {target.node.last_exit()}", errors
+                )
             if time.monotonic() > self._deadline or self._cancelled.wait(PAUSE):
                 raise Unmet(
                     cause,
                     f"{call} {target} did not succeed within {self._seconds:g} s, although no fault was active. "
                     f"Its last error was: {last_error}",
+                    errors,
                 )

@@ -72,7 +72,7 @@ def hand_over_lock(attempts: Attempts, port: NativePort, cluster: Cluster, lock:
         words = ("lock", lock, "--wait", f"{DEADLINE}s", "--", "true")
         code, _, error = cluster.quorate(*words, env=os.environ | cluster.operator)
         if code != 0:
-            raise Failure(f"`quorate lock` exited with {code}: {error.decode(errors='replace')}")
+            raise Failure(f"quorate lock exited with {code}: {error.decode(errors='replace')}")
 
     attempts.insist(NO_WRITE, "taking a lock", port, hold)
     attempts.insist(NO_HANDOVER, "the handover of a lock that was taken", port, wait)

@@ -5,6 +5,7 @@ import concurrent.futures
 import contextlib
 import functools
 import threading
+import time
 from collections.abc import Callable, Iterable
 from typing import Any
 
@@ -55,10 +56,11 @@ class Proof(contextlib.ExitStack):
 
     def conclude(self, now_us: int, healed: bool, rejections: Iterable[tuple[int, str]] = ()) -> Json:
         """Only a simulation in which every fault was undone can tell a stalled cluster from a slow or broken machine."""
+        origin = time.monotonic() - now_us / 1e6
         found = [_violation(NO_WRITE, sentence, at) for at, sentence in rejections]
         for step in (self._prepare, self._writes_and_reads, self._change_watched_key, self._background_work):
             if unmet := self._demand(step()):
-                found[:0] = [_violation(one.cause, str(one), now_us) for one in unmet]
+                found[:0] = [_violation(one.cause, str(one), now_us) | _attempts(one, origin) for one in unmet]
                 break
         if not found:
             return dict(
@@ -139,3 +141,17 @@ class Proof(contextlib.ExitStack):
 
 def _violation(cause: str, sentence: str, at: int) -> Json:
     return {"checker": "service", "cause": cause, "sentence": sentence, "at": at, "ops": []}
+
+
+def _attempts(unmet: Unmet, origin: float) -> Json:
+    """The history has no operations for the calls of the proof. `origin` is its start on the monotonic clock."""
+
+    def moment(seconds: float) -> int:
+        return round((seconds - origin) * 1e6)
+
+    return {
+        "attempts": [
+            {"error": error, "count": repeats.count, "at": moment(repeats.first), "until": moment(repeats.last)}
+            for error, repeats in unmet.errors
+        ]
+    }

@@ -117,7 +117,7 @@ class LibraryWatch(Watch):
             self._position = ""
         else:
             self._stopped.set()  # The library must survive everything else by itself.
-            raise Failure(f"`quorate watch` exited with {process.returncode}: {error}")
+            raise Failure(f"quorate watch exited with {process.returncode}: {error}")
 
 
 class _Stream(Watch):

@@ -40,7 +40,7 @@ class Conditions:
     def describe(self) -> str:
         stalls = f"one stall in {self.stall_one_in:,} calls" if self.stall_one_in else "no stalls"
         return (
-            f"simulated with {self.latency_us} us of latency, fsyncs of {self.sync_us} us, TCP windows of "
+            f"simulated with {self.latency_us} µs of latency, fsyncs of {self.sync_us} µs, TCP windows of "
             f"{self.window >> 10} KiB, {stalls}, and "
             + (f"a slow {self.slow_thread} thread" if self.slow_thread else "no slow thread")
         )

@@ -90,11 +90,15 @@ class Demands(unittest.TestCase):
 
     def test_a_key_must_expire(self):
         with mock.patch.object(demands, "KEY_TTL_US", 3600 * SECOND):
-            self.assert_violated(self.refute("expire_key"), "no-expiry", 1, "the key still exists")
+            row = self.refute("expire_key")
+        self.assert_violated(row, "no-expiry", 1, "the key still exists")
+        [attempts] = row["listed"][0]["attempts"]
+        self.assertEqual((attempts["count"], attempts["until"]), (1, attempts["at"]))
+        self.assertIn("the key still exists", attempts["error"])
 
     def test_a_lock_must_be_handed_over(self):
         with mock.patch.object(demands, "SESSION_TTL_US", 3600 * SECOND):
-            self.assert_violated(self.refute("hand_over_lock"), "no-handover", 1, "`quorate lock` exited with 4")
+            self.assert_violated(self.refute("hand_over_lock"), "no-handover", 1, "quorate lock exited with 4")
 
     def test_an_etcd_lock_must_be_handed_over(self):
         with mock.patch.object(demands, "ETCD_TTL", 3600):
@@ -107,7 +111,7 @@ class Demands(unittest.TestCase):
 class Interruption(unittest.TestCase):
     def test_an_interrupted_proof_is_unknown(self):
         plan, proof = Plan("register"), mock.Mock(**{"conclude.side_effect": KeyboardInterrupt})
-        rows = test._prove(plan, proof, mock.Mock(), mock.Mock(faults=[]), None, mock.Mock())
+        rows = test._prove(plan, proof, mock.Mock(), mock.MagicMock(faults=[]), None, mock.Mock())
         self.assertEqual([(row["name"], row["valid"]) for row in rows], [("service", "unknown")])
         self.assertTrue(plan.interrupted)
 

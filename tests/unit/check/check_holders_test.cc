@@ -70,7 +70,7 @@ TEST(Fairness, AQueuedClientIsNotOvertaken) {
     ExpectValid(waiter().Acquire(10, 50, 5, kFair));   // it may have asked first
     ExpectValid(waiter().Acquire(20, 50, 5));          // a client that does not queue
     ExpectViolation(waiter().Acquire(11, 50, 5, kFair), "fairness", "#2 by client 2 overtook");
-    ExpectViolation(waiter().Acquire(11, 150, 5, kFair).Partition(), "fairness", "queued 1 us");
+    ExpectViolation(waiter().Acquire(11, 150, 5, kFair).Partition(), "fairness", "queued 1 µs");
   }
 }
 

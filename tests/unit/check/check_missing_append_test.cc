@@ -33,7 +33,7 @@ TEST(MissingAppend, NamesTheNodeTheOptionsAndTheFault) {
 
 TEST(MissingAppend, NamesTheLastFaultIfNoneIsActive) {
   ExpectViolation(ShortRead().Line(R"({"fault":"outage","nodes":[1,2],"at":6,"until":7})"),
-                  "exactly-once", "3 us after outage of nodes 1, 2)");
+                  "exactly-once", "3 µs after outage of nodes 1, 2)");
 }
 
 TEST(MissingAppend, IsALossOnlyIfOtherClientsNeverSeeItAgain) {

@@ -97,8 +97,8 @@ TEST(Watch, SaysHowOldItsKnowledgeIs) {
   ExpectValid(watch("70"));
   ExpectViolation(
       watch("69"), "watch",
-      "waited for 10 us and then claimed a staleness of at most 69 us, but missed index 6, "
-      "shown 1 us before that");
+      "waited for 10 µs and then claimed a staleness of at most 69 µs, but missed index 6, "
+      "shown 1 µs before that");
   // The wait is unreliable only on a node whose boot clock has a fault.
   const auto fault = [](const std::string& node) {
     return R"({"fault":"boot-rate","id":1,"at":90,"until":99,"nodes":[)" + node + "]}";

@@ -15,7 +15,7 @@ TEST(Strong, IncludesWhatWasAcknowledged) {
   ExpectValid(HistoryBuilder("register").Write(0, 10, 1, 1).Read("strong", 20, 30, "1", 1, 1));
   ExpectValid(HistoryBuilder("register").Write(0, 10, 1, 1).Read("strong", 5, 30, "null", 0, 0));
   ExpectViolation(HistoryBuilder("register").Write(0, 10, 1, 1).Read("strong", 20, 30, "null", 0, 0), "strong",
-          "read #2 missed write #1, acknowledged 10 us before it began");
+          "read #2 missed write #1, acknowledged 10 µs before it began");
   ExpectViolation(HistoryBuilder("register")
               .Write(0, 10, 1, 1)
               .Read("eventual", 11, 12, "1", 1, 5)
@@ -298,7 +298,7 @@ TEST(Refusals, AreJustified) {
   };
   ExpectValid(refused(R"("code":"STALE","age_us":500,"have":3,"want":9)"));
   ExpectViolation(refused(R"("code":"STALE","age_us":50,"have":9,"want":9)"), "refusals",
-          "it could certify 50 us");
+          "it could certify 50 µs");
   ExpectViolation(refused(R"("code":"NOT_CAUGHT_UP","have":9,"want":9)"), "refusals", "had index 9");
   ExpectValid(refused(R"("code":"NOT_CAUGHT_UP","have":8,"want":9)"));
   ExpectViolation(refused(R"("code":"FUTURE_TOKEN","have":6,"want":9)"), "refusals", "had shown index 7");
