@@ -12,7 +12,7 @@ dependencies:
   - cmake=4.4
   - ninja=1.13
   - ccache=4.14
-  # Libraries
+  # Libraries. conda-forge's Python does not accept OpenSSL 4 yet.
   - cli11=2.7
   - cpp-expected=1.3
   - libboost-devel=1.91
@@ -28,6 +28,7 @@ dependencies:
   # Tests and scripts
   - curl=8
   - gtest=1.18
+  - nodejs=26
   - pkg-config=0.29
   - procps-ng=4
-  - python=3.14
+  - python=3.15

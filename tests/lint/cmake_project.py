@@ -19,7 +19,7 @@ class ProjectTest(unittest.TestCase):
             (self.source / name).touch()
         (self.source / "CMakeLists.txt").write_text(
             f"""
-            cmake_minimum_required(VERSION 3.25)
+            cmake_minimum_required(VERSION 4.4)
             project(sample CXX)
             enable_testing()
             set(CMAKE_EXPORT_COMPILE_COMMANDS ON)

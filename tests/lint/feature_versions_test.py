@@ -57,7 +57,7 @@ def documented_versions() -> dict[tuple[int, int], int]:
 
 def compile_gate(version: str) -> subprocess.CompletedProcess[str]:
     source = f'#include "{GATE_HEADER}"\nauto version = quorate::storage::FeatureGate<quorate::raft::{version}>();\n'
-    command = [os.environ.get("CXX", "c++"), "-std=c++20", "-fsyntax-only", f"-I{ROOT}", "-x", "c++", "-"]
+    command = [os.environ.get("CXX", "c++"), "-std=c++23", "-fsyntax-only", f"-I{ROOT}", "-x", "c++", "-"]
     return subprocess.run(command, input=source, capture_output=True, text=True, check=False)
 
 

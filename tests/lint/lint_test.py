@@ -126,7 +126,7 @@ class Controls(Project):
         bad = self.write("bad.cc", '#include "bad.h"\nint* Nothing() { return 0; }\n')
         old, header = (self.write(name, "inline int* Null() { return 0; }\n") for name in ("old.h", "bad.h"))
         commands = [
-            {"directory": str(self.root), "file": str(self.root / file), "command": f"c++ -I. -std=c++20 -c {file}"}
+            {"directory": str(self.root), "file": str(self.root / file), "command": f"c++ -I. -std=c++23 -c {file}"}
             for file in (good, bad)
         ]
         self.write("compile_commands.json", json.dumps(commands))
@@ -148,7 +148,7 @@ class Controls(Project):
         good = self.write("good.cc", text.format("const quorate::MutexLock lock(guard);"))
         bad = self.write("bad.cc", text.format(""))
         commands = [
-            {"directory": str(self.root), "file": str(self.root / file), "command": f"c++ -std=c++20 -c {file}"}
+            {"directory": str(self.root), "file": str(self.root / file), "command": f"c++ -std=c++23 -c {file}"}
             for file in (good, bad)
         ]
         self.write("compile_commands.json", json.dumps(commands))
@@ -180,7 +180,7 @@ class UnityBuild(Project):
         )
         words = [
             "c++",
-            "-std=c++20",
+            "-std=c++23",
             f"-I{self.root}/include",
             "-isystem",
             f"{self.root}/build/generated",

@@ -13,7 +13,7 @@ HEADERS = (
     "nlohmann/json.hpp tl/expected.hpp nghttp2/nghttp2.h crypt.h gtest/gtest.h"
 )
 CMAKE = r"""
-[ "$1" != --version ] || { echo "cmake version ${CMAKE_VERSION:-3.25.1}"; exit; }
+[ "$1" != --version ] || { echo "cmake version ${CMAKE_VERSION:-4.4.0}"; exit; }
 touch "build/$2/build.ninja"
 echo "GCC 99.1, RocksDB 42.0" >"build/$2/versions.txt"
 for setting in "${@:3}"; do echo "${setting#-D}" | sed 's/=/:BOOL=/'; done >>"build/$2/CMakeCache.txt"
@@ -115,23 +115,64 @@ class RocksDbVersions(Machine):
 class OldestVersions(Machine):
     def configure(self, *settings: str) -> "subprocess.CompletedProcess[str]":
         (self.home / "include/nghttp2/nghttp2ver.h").write_text('#define NGHTTP2_VERSION "1.68.0"\n')
-        usual = ("NGHTTP2_INCLUDE_DIR=include", "CMAKE_CXX_COMPILER_ID=GNU", "CMAKE_CXX_COMPILER_VERSION=13.3.0")
+        usual = ("NGHTTP2_INCLUDE_DIR=include", "CMAKE_CXX_COMPILER_ID=GNU", "CMAKE_CXX_COMPILER_VERSION=16.1.0")
         command = ["cmake", *(f"-D{one}" for one in (*usual, *settings)), "-P", str(ROOT / "cmake/Versions.cmake")]
         return subprocess.run(command, cwd=self.home, capture_output=True, text=True, check=False)
 
     def test_accepted_versions_are_recorded(self) -> None:
         self.assertEqual(self.configure("RocksDB_VERSION=8.9.1").returncode, 0)
-        self.assertEqual((self.home / "versions.txt").read_text(), "GCC 13.3.0, RocksDB 8.9.1, nghttp2 1.68.0\n")
+        self.assertEqual((self.home / "versions.txt").read_text(), "GCC 16.1.0, RocksDB 8.9.1, nghttp2 1.68.0\n")
 
     def test_older_ones_are_rejected_by_name(self) -> None:
         for setting, name in (
-            ("CMAKE_CXX_COMPILER_VERSION=11.4.0", "GCC 11.4.0"),
+            ("CMAKE_CXX_COMPILER_VERSION=15.2.0", "GCC 15.2.0"),
+            ("CMAKE_CXX_COMPILER_ID=Clang", "Clang 16.1.0"),
             ("RocksDB_VERSION=6.11.4", "RocksDB 6.11.4"),
             ("spdlog_VERSION=1.9.2", "spdlog 1.9.2"),
         ):
             done = self.configure(setting)
             self.assertEqual(done.returncode, 1)
             self.assertIn(f"{name} is not supported", done.stderr)
+
+
+class OldSystem(Machine):
+    """Root on a system without a compiler and RocksDB. apt knows its versions only after an update."""
+
+    def setUp(self):
+        super().setUp()
+        self.remove("rocksdb/db.h")
+        (self.home / "bin/c++").rename(self.home / "packaged")
+        self.fake("id", "echo 0")
+        self.fake("apt-cache", '[ ! -f lists ] || echo "  Candidate: $GCC"')
+        self.fake(
+            "apt-get", "touch lists; [[ $* != *install* ]] || { cp packaged bin/c++; touch include/rocksdb/db.h; }"
+        )
+
+    def test_nothing_is_installed_if_the_compiler_would_be_too_old(self):
+        for package, version in ("4:12.2.0-3", "12.2.0"), ("4:15.2.0-4ubuntu1", "15.2.0"), ("9-1", "9"):
+            output = self.build_for_cluster(1, GCC=package)
+            self.assertIn(f"apt offers only g++ {version}.\nPut newer versions first in PATH", output)
+            self.assertIn("micromamba", output)
+            self.assertNotIn("install", self.calls)
+
+    def test_conda_is_used_instead(self):
+        self.fake("micromamba", CONDA)
+        self.build_for_cluster(GCC="4:14.2.0-1")
+        self.assertIn("build/conda/bin/ninja", self.calls)
+        self.assertNotIn("install", self.calls)
+
+    def test_a_recent_compiler_is_installed(self):
+        self.build_for_cluster(GCC="4:16.1.0-2")
+        self.assertIn("--no-install-recommends g++ ", self.calls)
+
+    def test_eslint_needs_a_recent_node(self):
+        script = "source ./run help >/dev/null; is_debian_12() { true; }; install_optional() { :; }; missing() { :; }"
+        self.fake("npm", "mkdir node_modules")
+        self.fake("cmp", "exit 1")
+        for version, is_recent in ("v18.20.4", False), ("v26.0.0", True):
+            self.fake("node", f"echo {version}")
+            self.assertEqual("needs Node.js 26" in self.shell(f"{script}; install_linters"), not is_recent)
+            self.assertEqual("npm ci" in self.calls, is_recent)
 
 
 class Dependencies(Machine):
@@ -169,8 +210,8 @@ class Dependencies(Machine):
 
     def test_only_missing_dependencies_are_named(self):
         self.remove("rocksdb/db.h", "tl/expected.hpp")
-        output = self.shell(CLUSTER, 1, CMAKE_VERSION="3.22.1")
-        self.assertIn("missing dependencies: CMake 3.25 or later, RocksDB, tl::expected\n", output)
+        output = self.shell(CLUSTER, 1, CMAKE_VERSION="4.3.9")
+        self.assertIn("missing dependencies: CMake 4.4 or later, RocksDB, tl::expected\n", output)
         self.assertIn("apt-get install cmake librocksdb-dev libexpected-dev\n", output)
         self.assertIn("dnf install cmake rocksdb-devel expected-devel\n", output)
         self.assertIn("micromamba", output)
@@ -252,6 +293,23 @@ class Building(Machine):
             (self.home / "build/release/CMakeCache.txt").write_text(f"CMAKE_HOME_DIRECTORY:INTERNAL={sources}\n")
             self.build_for_cluster()
             self.assertEqual("cmake --preset release" in self.calls, discarded)
+
+    def test_the_build_of_outdated_tools_is_discarded(self):
+        for cmake, compiler, version, discarded in (
+            ("4.4.0", "GNU", "16.1.0", False),
+            ("5.0.1", "Clang", "22.1.8", False),
+            ("3.25.1", "GNU", "16.1.0", True),
+            ("4.4.0", "GNU", "12.2.0", True),
+            ("4.4.0", "Clang", "21.1.0", True),
+        ):
+            self.build_for_cluster()
+            parts = zip(("MAJOR", "MINOR", "PATCH"), cmake.split("."))
+            cache = "".join(f"CMAKE_CACHE_{part}_VERSION:INTERNAL={number}\n" for part, number in parts)
+            (self.home / "build/release/CMakeCache.txt").write_text(cache)
+            record = self.home / f"build/release/CMakeFiles/{cmake}/CMakeCXXCompiler.cmake"
+            record.parent.mkdir(parents=True, exist_ok=True)
+            record.write_text(f'set(CMAKE_CXX_COMPILER_ID "{compiler}")\nset(CMAKE_CXX_COMPILER_VERSION "{version}")\n')
+            self.assertEqual("another toolchain" in self.build_for_cluster(), discarded)
 
     def test_a_split_is_remembered_until_it_is_undone(self):
         self.build_for_cluster(QUORATE_SPLIT="one,two")

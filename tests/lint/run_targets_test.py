@@ -109,7 +109,8 @@ class NewBuildDirectory(unittest.TestCase):
                     self.assertIn(STOPPED, self.plan(f"{prefix} {command}", processor))
 
     def test_the_fuzzers_are_found_or_their_compiler_is_named(self):
-        self.assertRegex(self.plan(f"./run {OWN_PRESET}"), f"{STOPPED}|missing dependencies: Clang|runtime is missing")
+        reasons = "missing dependencies: (Clang|libFuzzer)|does not find the standard library"
+        self.assertRegex(self.plan(f"./run {OWN_PRESET}"), f"{STOPPED}|{reasons}")
 
     def test_the_packages_contain_only_programs_that_are_built(self):
         for processor in "", "aarch64":

@@ -1,5 +1,5 @@
 # Configures and builds for ./run. Needs progress.sh, build_progress.sh and dependencies.sh.
-# shellcheck disable=SC2154  # dependencies.sh sets `toolchain`, and ./run sets `invocation`
+# shellcheck disable=SC2154  # dependencies.sh sets `toolchain` and the oldest versions, and ./run sets `invocation`
 
 # The compiler's peak for one library, which is compiled as one file. QUORATE_LARGE_HEAP raises it, to save time.
 readonly mebibytes_per_job=3072 mebibytes_per_large_job=4608
@@ -37,12 +37,22 @@ has_other_sources() {
   [ -n "$sources" ] && [ ! "$sources" -ef . ]
 }
 
+# A build directory keeps the CMake and the compiler that configured it, even after newer ones are installed.
+has_outdated_tools() {
+  local cmake record oldest=$oldest_clang
+  cmake=$(cached "$1" 'CMAKE_CACHE_[A-Z]*_VERSION' | paste -sd .)
+  record=build/$1/CMakeFiles/$cmake/CMakeCXXCompiler.cmake
+  [ -f "$record" ] || return 1
+  if grep -q '^set(CMAKE_CXX_COMPILER_ID "GNU")' "$record"; then oldest=$oldest_gcc; fi
+  ! is_at_least "$oldest_cmake" "$cmake" || ! is_at_least "$oldest" "$(grep '^set(CMAKE_CXX_COMPILER_VERSION ' "$record")"
+}
+
 # prepare PRESET GROUPS...: provides the groups of dependencies.txt. A new build directory follows the release build's toolchain.
 prepare() {
   local preset=$1 own; shift
   own=$(toolchain_of "$preset")
   choose_toolchain "${own:-$(toolchain_of release)}" build "$@"
-  if [ -n "$own" ] && [ "$own" != "$toolchain" ]; then
+  if [[ -n $own && $own != "$toolchain" ]] || has_outdated_tools "$preset"; then
     say "build/$preset was built with another toolchain: deleting it"
     rm -rf "build/$preset"
   elif has_other_sources "$preset"; then

@@ -7,18 +7,34 @@ readonly dependency_table=tools/scripts/dependencies.txt
 readonly conda_prefix=$PWD/build/conda
 # The columns of the table.
 readonly name_column=4 debian_column=5 fedora_column=6 arch_column=7
+# The table, cmake/Versions.cmake, CMakeLists.txt and the package.json files state the same versions.
+readonly oldest_gcc=16 oldest_clang=22 oldest_cmake=4.4 oldest_node=26
+readonly fuzz_compiler=clang++-22  # as in CMakePresets.json
 
 # ---- Checks ----
 
 has() { command -v "$1" >/dev/null; }
 compiler() { ${CXX:-c++} "$@"; }
 
-has_compiler() {
-  printf '#if __GNUC__ < 12 && __clang_major__ < 14\n#error\n#endif\n' | compiler -x c++ -E - >/dev/null 2>&1
+# is_at_least MAJOR[.MINOR] TEXT: compares the first version number in the text, and fails if there is none.
+is_at_least() {
+  local major minor; IFS=. read -r major minor <<<"$1"
+  [[ $2 =~ ([0-9]+)\.([0-9]+) ]] && ((10#${BASH_REMATCH[1]} * 1000 + 10#${BASH_REMATCH[2]} >= major * 1000 + ${minor:-0}))
 }
 
-has_cmake() {
-  [[ $(cmake --version 2>/dev/null) =~ ([0-9]+)\.([0-9]+) ]] && ((BASH_REMATCH[1] * 100 + BASH_REMATCH[2] >= 325))
+# Clang uses the standard library of a GCC, which must be recent too.
+has_compiler() {
+  printf '%s\n' '#include <version>' \
+    "#if (defined __GLIBCXX__ && _GLIBCXX_RELEASE < $oldest_gcc) || (defined __clang__ && __clang_major__ < $oldest_clang)" \
+    '#error' '#endif' | compiler -x c++ -E - >/dev/null 2>&1
+}
+
+has_cmake() { is_at_least $oldest_cmake "$(cmake --version 2>/dev/null)"; }
+has_node() { has npm && is_at_least $oldest_node "$(command node --version 2>/dev/null)"; }  # ./run has a function `node`.
+
+has_libfuzzer() {
+  echo 'extern "C" int LLVMFuzzerTestOneInput(const unsigned char*, unsigned long) { return 0; }' |
+    $fuzz_compiler -x c++ -fsanitize=fuzzer,address - -o /dev/null 2>/dev/null
 }
 
 # The same programs as in tests/integration/browser.py.
@@ -67,8 +83,8 @@ missing() {
   done < <(sed '/^#/d; s/ *| */|/g' "$dependency_table")
 }
 
-# packages_of COLUMN ROWS
-packages_of() { cut -d '|' -f "$1" <<<"$2" | tr ' ' '\n' | awk 'NF && !seen[$0]++' | paste -sd ' '; }
+# packages_of COLUMN ROWS: their names, without the oldest versions.
+packages_of() { cut -d '|' -f "$1" <<<"$2" | tr ' ' '\n' | sed 's/>=.*//' | awk 'NF && !seen[$0]++' | paste -sd ' '; }
 names_of() { cut -d '|' -f $name_column <<<"$1" | paste -sd ',' | sed 's/,/, /g'; }
 
 # ---- apt ----
@@ -85,12 +101,24 @@ unlock_sudo() {
   timeout --foreground 120 sudo -v && can_use_apt
 }
 
-# apt_install PACKAGES...
+apt_get() { as_root env DEBIAN_FRONTEND=noninteractive apt-get -q -o DPkg::Lock::Timeout=300 -o Dpkg::Use-Pty=0 "$@"; }
+
+# One broken source need not stop the installation.
+apt_update() { quietly "updating the package lists" apt_get update || true; }
+
+# apt_install PACKAGES...: after apt_update.
 apt_install() {
-  local apt=(as_root env DEBIAN_FRONTEND=noninteractive apt-get -q -o DPkg::Lock::Timeout=300 -o Dpkg::Use-Pty=0)
   say "installing with apt: $*"
-  quietly "updating the package lists" "${apt[@]}" update || true  # one broken source need not stop the installation
-  quietly "installing" "${apt[@]}" install -y --no-install-recommends "$@"
+  quietly "installing" apt_get install -y --no-install-recommends "$@"
+}
+
+# outdated_packages ROWS: prints the versions that apt offers, where they are older than the table allows.
+outdated_packages() {
+  local package oldest offered
+  while read -r package oldest; do
+    offered=$(LC_ALL=C apt-cache policy "$package" 2>/dev/null | sed -nE 's/^ *Candidate: ([0-9]+:)?([0-9.]+).*/\2/p') || true
+    [ -z "$offered" ] || is_at_least "$oldest" "$offered.0" || echo "$package $offered"
+  done < <(cut -d '|' -f $debian_column <<<"$1" | sed -n 's/>=/ /p') | paste -sd ',' | sed 's/,/, /g'
 }
 
 # install_optional GROUPS...: never fails.
@@ -98,25 +126,35 @@ install_optional() {
   local rows; rows=$(missing optional "$@")
   [ -n "$rows" ] || return 0
   # shellcheck disable=SC2046  # one word per package
-  can_use_apt && apt_install $(packages_of $debian_column "$rows") ||
+  can_use_apt && apt_update && apt_install $(packages_of $debian_column "$rows") ||
     say "continuing without $(names_of "$rows") (Debian packages: $(packages_of $debian_column "$rows"))"
 }
 
 # install_required ask|never GROUPS...: succeeds if nothing required is missing afterwards. `ask` allows a password prompt.
+# It installs nothing if one of the packages is too old.
 install_required() {
   local password=$1 rows packages; shift
   rows=$(missing required "$@")
   [ -n "$rows" ] || return 0
   packages=$(packages_of $debian_column "$rows"$'\n'"$(missing extra "$@"; missing optional "$@")")
-  can_use_apt || { [ "$password" = ask ] && unlock_sudo "$packages"; } || return 1
+  can_use_apt || { [[ $password = ask && -z $(outdated_packages "$rows") ]] && unlock_sudo "$packages"; } || return 1
+  apt_update
+  [ -z "$(outdated_packages "$rows")" ] || return 1
   # shellcheck disable=SC2086  # one word per package
   apt_install $packages && hash -r && [ -z "$(missing required "$@")" ]
 }
 
 # report_missing GROUPS...
 report_missing() {
-  local rows; rows=$(missing required "$@")
+  local rows outdated
+  rows=$(missing required "$@")
+  outdated=$(outdated_packages "$rows")
   say "run: missing dependencies: $(names_of "$rows")"
+  if [ -n "$outdated" ]; then
+    say "Nothing was installed, because apt offers only $outdated."
+    say "Put newer versions first in PATH, and try again. The variable CXX can also name the compiler."
+    return
+  fi
   if has apt-get && ! can_use_apt; then say "They cannot be installed with apt, because you are not root and sudo is not usable."; fi
   say "Install them as root, and try again:
   Debian, Ubuntu  apt-get install $(packages_of $debian_column "$rows")
@@ -149,7 +187,7 @@ create_conda_environment() {
   local program
   program=$(find_conda) || die "the conda toolchain needs micromamba, mamba or conda in PATH." \
     "Install one of them, or set QUORATE_TOOLCHAIN=system"
-  say "creating the conda-forge environment in build/conda with ${program##*/} (about 330 MB to download)"
+  say "creating the conda-forge environment in build/conda with ${program##*/} (about 340 MB to download)"
   rm -rf "$conda_prefix"
   mkdir -p build
   # shellcheck disable=SC2046  # one word per package
@@ -189,7 +227,7 @@ choose_toolchain() {
     return
   fi
   report_missing "$@"
-  say "Without root, or if those packages are too old, install micromamba or conda: ./run then builds with conda-forge packages."
+  say "Or install micromamba or conda: ./run then builds with conda-forge packages, which are recent and need no root."
   say "See docs/operations/platforms.md."
   exit 1
 }
@@ -213,21 +251,15 @@ install_linters() {
   is_debian_12 || return 0
   install_optional lint
   [ -z "$(missing optional lint)" ] || ! can_use_apt || die "cannot install the linters. Fix the apt error above, and try again"
-  ! has npm || install_eslint || die "cannot install ESLint. Fix the npm error above, and try again"
+  has_node || { say "continuing without ESLint, which needs Node.js $oldest_node or later and npm in PATH"; return; }
+  install_eslint || die "cannot install ESLint. Fix the npm error above, and try again"
 }
 
-libfuzzer_works() {
-  echo 'extern "C" int LLVMFuzzerTestOneInput(const unsigned char*, unsigned long) { return 0; }' |
-    clang++ -x c++ -fsanitize=fuzzer,address - -o /dev/null 2>/dev/null
-}
+libfuzzer_works() { CXX=$fuzz_compiler has_compiler && has_libfuzzer; }
 
 install_libfuzzer() {
-  local runtime
   [ "$toolchain" = system ] || die "libFuzzer needs the system toolchain: set QUORATE_TOOLCHAIN=system"
-  ! libfuzzer_works || return 0
-  require clang
-  ! libfuzzer_works || return 0
-  runtime=libclang-rt-$(clang++ -dumpversion | cut -d . -f 1)-dev
-  { can_use_apt || unlock_sudo "$runtime"; } && apt_install "$runtime" ||
-    die "Clang's libFuzzer runtime is missing. Install $runtime (Debian, Ubuntu) or compiler-rt (Fedora, Arch)"
+  require fuzzer
+  CXX=$fuzz_compiler has_compiler || die "$fuzz_compiler does not find the standard library of GCC $oldest_gcc." \
+    "Add --gcc-install-dir=$(dirname "$(compiler -print-libgcc-file-name)") to Clang's configuration file"
 }

@@ -1,8 +1,10 @@
 """Runs clang-tidy on the C++ files that have not yet passed with their current content, headers and flags."""
 
+import functools
 import json
 import os
 import re
+import shlex
 import subprocess
 import sys
 import tempfile
@@ -37,11 +39,19 @@ class Source:
     key: str
 
 
+@functools.cache
+def library_option() -> str:
+    """Makes Clang read the standard library of the project's compiler. By default it finds only the system's GCC."""
+    compiler = os.environ.get("CXX") or "c++"
+    command = [*([compiler] if os.path.isfile(compiler) else shlex.split(compiler)), "-print-libgcc-file-name"]
+    return f"--gcc-install-dir={Path(subprocess.check_output(command, text=True).strip()).resolve().parent}"
+
+
 def describe_tool() -> tuple[str, tuple[str, ...]]:
     """The version of clang-tidy, with its package revision, and its built-in include directories."""
     with tempfile.NamedTemporaryFile(suffix=".cc") as empty:
         output = subprocess.run(
-            [CLANG_TIDY, "--config={Checks: 'misc-static-assert'}", empty.name, "--", "-v"],
+            [CLANG_TIDY, "--config={Checks: 'misc-static-assert'}", empty.name, "--", "-v", library_option()],
             capture_output=True,
             text=True,
             check=True,
@@ -97,7 +107,7 @@ def run_tidy(root: Path, sources: list[Source]) -> str:
             unit = Path(directory) / "unity.cc"
             unit.write_text("".join(f'#include "{source.path}"\n' for source in sources), encoding="utf-8")
         done = subprocess.run(
-            [CLANG_TIDY, *OPTIONS, f"--line-filter={line_filter}", str(unit), "--", *command.flags],
+            [CLANG_TIDY, *OPTIONS, f"--line-filter={line_filter}", str(unit), "--", library_option(), *command.flags],
             cwd=root,
             capture_output=True,
             text=True,
