@@ -122,7 +122,6 @@ class Watch : public Workload {
     if (worker.chance().Of(0.02)) {
       co_await worker.Sleep(milliseconds(worker.chance().Below(kMaxPauseMs)));
     }
-    // GCC 12 awaits both branches of a conditional expression.
     if (watch) {
       watch = co_await FetchNextPage(worker, watch);
     } else {
