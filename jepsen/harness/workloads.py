@@ -46,6 +46,7 @@ class Workload:
     server_settings: Mapping[str, str] = field(default_factory=dict)  # flags that replace a simulation's choices
     writes_heavily: bool = False
     measures_load: bool = False  # it judges memory and CPU time, so it needs real time and a steady leader
+    judges_latency: bool = False  # a simulation leaves out its random stalls, so that the time limits are tight
     scenario: Callable[[int, bool], everyday.Scenario] | None = None  # replaces faults and the cluster's options
 
     # Its faults.
@@ -108,6 +109,7 @@ _ENTRIES = (
     Workload("lock-unfenced", expected_invalid=True),
     Workload("expiry", varies_levels=True),
     Workload("global", reads_locally=True),
+    Workload("reads", nemeses="followers", judges_latency=True, varies_levels=True),
     # Each of their injected bugs imitates a wrong server.
     _etcd(
         "etcd-register",

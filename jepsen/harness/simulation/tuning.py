@@ -21,6 +21,8 @@ def conditions_of(plan: Plan) -> Conditions:
     chosen = of_seed(plan.seed)
     if scenario := plan.scenario:
         return replace(chosen.without_stalls() if scenario.counts else chosen, window=scenario.tcp_window)
+    if plan.kind.judges_latency:
+        return chosen.without_stalls()
     if not plan.kind.writes_heavily or plan.rate <= MAX_RATE_OF_SLOW_DISKS:
         return chosen
     return replace(chosen, sync_us=chosen.sync_us // 4, slow_one_in=4 * chosen.slow_one_in)
