@@ -10,7 +10,8 @@
     neighbours/      the workload in which one user tries to harm others with legal requests
     job_queue/       the workload that uses the C++ library's recipes together
     library/         the workload that checks what the C++ library tells its callers
-    application.py   the process of those two workloads
+    program/         the user's own program, after --
+    application.py   the process of job_queue/ and library/
     feature_rise.py  the index at which the feature version rises, for the checkers of all_features/ and library/
     everyday/        the workload of ordinary loads on narrow and distant links, without faults
     simulation/      --simulate and search; fault_list.py: the schedule of a shrunk test

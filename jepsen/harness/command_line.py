@@ -16,6 +16,7 @@ import quantity
 from cluster import CREDENTIALS, ClusterError
 from harness import BUG, HarnessError, INTERRUPTED, INVALID, USAGE, controls, database, fault_list, kill_rounds, plan as plans, recheck, shape, suite, test
 from harness.neighbours import settings as neighbours
+from harness.program.command import Command, check_fits
 from harness.simulation import capacity, launcher, search
 from harness.timed_search import rotation, run as timed_search
 from harness.timed_search.real_time import RealTime
@@ -32,6 +33,7 @@ TOP = """Inject faults into a cluster, check every reply against the guarantee o
   jepsen/run search --for 10m                             simulate all workloads and faults, and summarize them
   jepsen/run test -w register -n partitions --time 30     run one test
   jepsen/run test -w append -n kill,pause --network namespaces
+  jepsen/run test -n partitions,kill -- ./my_program      run your own program under the faults
   jepsen/run test -w register -n mix --simulate --seed 7  run on virtual time, with the same result every time
   jepsen/run search --seeds 1..200                        simulate many seeds, and shrink those that fail
   jepsen/run test-all --time 10                           run every workload under every fault group
@@ -66,6 +68,11 @@ Ctrl-C stops the test early, heals the faults and still checks the history. A si
   jepsen/run test -w register -n partitions --profile regions    spread nodes and clients over three regions
   jepsen/run test -w append -n outage,torn-write          simulate power failures (needs root or --simulate)
   jepsen/run test -w append -n upgrade,small-logs --old DIR --time 60    test a rolling upgrade
+  jepsen/run test -w register -n partitions,./mine.py     add the nemeses of your own file
+  jepsen/run test -n partitions,kill -- ./my_program      run your own program beside the workload
+
+A program finds the cluster in QUORATE_ENDPOINTS, QUORATE_HTTP, QUORATE_HTTP_ENDPOINTS and ETCDCTL_ENDPOINTS, and may record its
+calls in the file $QUORATE_HISTORY. It must exit with 0, at the latest on the SIGTERM that it gets 5 s after --time.
 
 Results are written to store/TIMESTAMP-NAME (and store/latest): report.html, history.jsonl, history.edn, results.json,
 node logs, repro.sh."""
@@ -176,13 +183,15 @@ def parser_of_all():
     add = lambda name, **rest: commands.add_parser(name, formatter_class=argparse.RawDescriptionHelpFormatter, **rest)
 
     one = add("test", help="run one test", description=TEST)
-    one.add_argument("-w", "--workload", help="run this workload (see list). Required except with --database or --simulate, which default to register")
+    one.add_argument("-w", "--workload", help="run this workload (see list). Required except with a program, --database or --simulate, "
+                     "which default to register")
+    one.set_defaults(program=None)
     one.add_argument("--endpoints", default="", metavar="HOST:PORT,...", help="check the safety of this running cluster while you cause faults. "
                      "The test uses only keys under a random prefix, and deletes them at the end")
     one.add_argument("--prefix", metavar="TEXT", help="put the random prefix of --endpoints under this one (default: the shortest that the user may use)")
     one.add_argument("--database", metavar="NAME|DIR", help="test another database: redis, etcd, or your own (jepsen/databases/README.md)")
-    one.add_argument("-n", "--nemesis", help="inject these comma-separated nemeses or groups (see list). The default is none, the faults that "
-                     "expose the --control bug, or a mix for all-features")
+    one.add_argument("-n", "--nemesis", help="inject these comma-separated nemeses, groups (see list) or Python files. The default is none, "
+                     "the faults that expose the --control bug, or a mix for all-features")
     common(one)
     one.add_argument("--faults", default="", metavar="LIST", help="inject exactly these faults, with their start and end in seconds, such as "
                      "kill-leader@2-3.5,halves@3-6. The command of a shrunk test has this option")
@@ -284,11 +293,17 @@ def parse(arguments):
     parser, commands = parser_of_all()
     if arguments[:1] == ["check"] and len(arguments) > 1 and not {"-h", "--help"} & set(arguments):
         return argparse.Namespace(command="check", words=arguments[1:])  # quorate-check knows more options than are listed here
-    options, rest = parser.parse_known_args(arguments)
+    end = arguments.index("--") if "--" in arguments and arguments[0] in ("test", "test-all", "search") else len(arguments)
+    options, rest = parser.parse_known_args(arguments[:end])
+    command = commands.choices[options.command]
+    if arguments[end:]:
+        if options.command != "test":
+            command.error(f"{options.command} cannot run a program: use {COMMAND} test -- PROGRAM")
+        options.program = arguments[end + 1:]
     if rest:
-        command = commands.choices[options.command]
         known = [word for action in command._actions for word in action.option_strings]  # pylint: disable=protected-access
-        command.error(unknown("option", rest[0], known) if rest[0].startswith("-") else f"unexpected argument '{rest[0]}'")
+        hint = ". A program must follow --" if options.command == "test" else ""
+        command.error(unknown("option", rest[0], known) if rest[0].startswith("-") else f"unexpected argument '{rest[0]}'{hint}")
     return options
 
 
@@ -323,6 +338,7 @@ def test_plan(options):
     if options.inexact and (not options.simulate or options.stop_at is not None):
         raise HarnessError("--inexact needs --simulate, and cannot be combined with --stop-at", USAGE)
     if options.faults:
+        plans.parse_nemeses(options.nemesis or "")  # loads the files whose nemeses --faults may name
         words = [*(options.nemesis or "").split(","), *(event.name for event in fault_list.parse(options.faults, 0))]
         options.nemesis = ",".join(dict.fromkeys(word for word in words if word not in ("", "none"))) or "none"
     usual = workload_named(options.workload).nemeses
@@ -333,7 +349,8 @@ def test_plan(options):
         if "hold" in recipe and not options.hold:
             options.hold, options.time = recipe["hold"], max(options.time, recipe["seconds"])
     named = [word.strip() for word in options.nemesis.split(",")] if chosen else []  # what the user did not name may be left out
-    if not (options.workload or options.database or options.simulate):
+    program = None if options.program is None else Command.of(options.program)
+    if not (options.workload or options.database or options.simulate or program):
         raise HarnessError(f"a workload is required: pass -w register, or see {COMMAND} list", USAGE)
     if options.endpoints and (options.database or options.control):
         raise HarnessError("--endpoints tests a running cluster and cannot be combined with --database or --control", USAGE)
@@ -352,7 +369,10 @@ def test_plan(options):
     if other and options.read == plans.LEVELS:
         options.read = other.reads[0]
     plan = plan_from(options, workload=options.workload or "register", nemeses=plans.parse_nemeses(options.nemesis), database=other, endpoints=options.endpoints,
-                     faults=options.faults, simulate=options.simulate, stop_at=options.stop_at, above_ceiling=options.above_ceiling, inexact=options.inexact)
+                     faults=options.faults, simulate=options.simulate, stop_at=options.stop_at, above_ceiling=options.above_ceiling, inexact=options.inexact,
+                     program=program)
+    if program:
+        check_fits(plan)
     if options.simulate:
         plan.nemesis_words = options.nemesis if chosen or options.control else None
     plan.neighbour_options = neighbours.Options(options.bursts, options.memory, options.untimed)

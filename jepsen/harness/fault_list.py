@@ -8,7 +8,7 @@ from names import unknown
 from nemesis import Event, REGISTRY
 
 NONE = "none"
-FAULT = re.compile(r"([a-z-]+)@(\d{1,7}(?:\.\d+)?)-(\d{1,7}(?:\.\d+)?)(?:/([\w/-]+))?", re.ASCII)
+FAULT = re.compile(r"([\w-]+)@(\d{1,7}(?:\.\d+)?)-(\d{1,7}(?:\.\d+)?)(?:/([\w/-]+))?", re.ASCII)
 
 
 def parse(text: str, seed: int) -> list[Event]:

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import failure_text
 import situations
-from harness import BUG, HarnessError, INVALID, Setting, UNKNOWN, USAGE, VALID
+from harness import BUG, HarnessError, INVALID, Setting, UNAVAILABLE, UNKNOWN, USAGE, VALID
 from installation import LAUNCHER
 from processes import BIN, DIE_WITH_PARENT, spawn
 from report import coverage, observed, properties, terminal
@@ -64,8 +64,9 @@ def amend(path, rows, notes, more=None):
     results = json.loads(path.read_text(encoding="utf-8"))
     if counts := situations.load(path.parent):
         results["situations"] = counts
-    results["checkers"] += [{name: value for name, value in row.items() if name != "listed"} | {"by": "harness"} for row in rows]
+    results["checkers"] += [{name: value for name, value in row.items() if name not in ("listed", "caveats")} | {"by": "harness"} for row in rows]
     results["violations"] = [*results.get("violations", []), *(one for row in rows for one in row.get("listed", []))]
+    results["caveats"] = [*results.get("caveats", []), *(one for row in rows for one in row.get("caveats", []))]
     results["notes"] = [*results.get("notes", []), *notes]
     results["settings"] = [note for note in notes if isinstance(note, Setting)]
     verdicts = [results["valid"], *(row["valid"] for row in rows)]
@@ -112,8 +113,11 @@ def counted_row(name, violations, checked, success):
 def write_repro(directory, plan, name="repro.sh"):
     script = Path(directory) / name
     how = "exactly, as long as the build is the same" if plan.simulate and not plan.inexact else "with the same seed, workload and faults. Leader elections may differ"
-    script.write_text(f"#!/bin/sh\n# Repeats the test {how}.\nexec {shlex.quote(LAUNCHER)} {shlex.join(plan.arguments())}"
-                      ' "$@"\n', encoding="utf-8")
+    words, enter = [*map(shlex.quote, [LAUNCHER, *plan.arguments()]), '"$@"'], ""
+    if plan.program:  # Further options belong before the program.
+        words.insert(words.index("--"), words.pop())
+        enter = f"cd {shlex.quote(plan.program.directory)} || exit {UNAVAILABLE}\n"
+    script.write_text(f"#!/bin/sh\n# Repeats the test {how}.\n{enter}exec {' '.join(words)}\n", encoding="utf-8")
     script.chmod(0o755)
 
 

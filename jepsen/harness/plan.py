@@ -16,6 +16,7 @@ from harness import HarnessError, NothingLeft, USAGE, fault_list, workloads as r
 from harness.database import Database
 from harness.etcd import settings as etcd
 from harness.neighbours import settings as neighbours
+from harness.program.command import Command
 from harness.shape import NEED_ONLY_VOTERS, Shape
 from installation import REBUILD
 from names import unknown
@@ -67,6 +68,7 @@ class Plan:
     above_ceiling: bool = False                  # everyday sends more hidden work than the scheduler admits
     shape: Shape = Shape()                       # its learners are among `nodes`
     inexact: bool = False                        # the simulation runs without namespaces
+    program: Command | None = None               # the user's own, which runs beside the workload
 
     def __post_init__(self):
         self.secure |= self.kind.secure
@@ -77,7 +79,7 @@ class Plan:
         """The command that runs the same again."""
         if self.again:
             return self.again
-        nemeses = [] if self.nemesis_words is None else ["-n", self.nemesis_words or ",".join(self.nemeses) or "none"]
+        nemeses = [] if self.nemesis_words is None else ["-n", nemesis.with_files(self.nemesis_words or ",".join(self.nemeses) or "none")]
         words = ["test", *(["--simulate"] if self.simulate else []), "-w", self.workload,
                  *nemeses, "--nodes", self.voters, "--read", self.read,
                  "--time", quantity.show(self.seconds), "--rate", f"{self.rate:g}", "--clients", self.clients, "--timeout",
@@ -90,7 +92,8 @@ class Plan:
         return [*map(str, words), *(["--secure"] if self.secure else []), *(["--above-ceiling"] if self.above_ceiling else []),
                 *(self.neighbour_options.arguments() if "--bursts" in self.kind.options else []), *(["--untimed"] if self.untimed else []),
                 *self.shape.arguments(), *(["--inexact"] if self.inexact else []),
-                *(word for option, value in more.items() if value for word in (option, value))]
+                *(word for option, value in more.items() if value for word in (option, value)),
+                *(["--", *self.program.words] if self.program else [])]
 
     @property
     def voters(self):
@@ -113,6 +116,8 @@ class Plan:
     @property
     def history_prefix(self):
         """The prefix of the keys that have history throughout the test, or None."""
+        if self.program:
+            return ""
         return self.scenario.history_prefix if self.scenario else self.kind.history_prefix or None
 
     @property
@@ -170,7 +175,7 @@ class Plan:
         faults = "+".join(self.nemeses) or "no-faults"
         if len(faults) > 40:
             faults = f"{len(self.nemeses)}-nemeses"
-        return "-".join(filter(None, (self.database and self.database.folder.name, self.workload, faults,
+        return "-".join(filter(None, (self.database and self.database.folder.name, "program" if self.program else self.workload, faults,
                                       self.secure and "secure", self.profile and "regions", self.control)))
 
 

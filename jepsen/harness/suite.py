@@ -2,6 +2,7 @@
 
 import dataclasses
 import itertools
+import os
 import time
 
 from harness import BUG, HarnessError, INTERRUPTED, NothingLeft, UNAVAILABLE, outcome, plan as plans, test, worse
@@ -15,7 +16,7 @@ def run_all(base, names, nemeses, out=None, report=lambda line: None):
     tests = list(itertools.product(nemeses, names))
     for number, (text, name) in enumerate(tests, 1):
         plan = dataclasses.replace(base, workload=name, nemeses=plans.parse_nemeses(text))
-        begun, directory = time.monotonic(), top / f"{name}-{text.replace(',', '+')}"
+        begun, directory = time.monotonic(), top / f"{name}-{'+'.join(os.path.basename(word) for word in text.split(','))}"
         test.say(f"\n== {name} under {text}")
         try:
             result, _ = test.run(plan, directory)

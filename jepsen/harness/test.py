@@ -24,6 +24,7 @@ from harness.driver import Driver
 from harness.etcd.driver import EtcdDriver
 from harness.eventual import prober as eventual_prober
 from harness.health import prober
+from harness.program import run as programs, verdict as program_verdict
 from harness.proof import rejections, run as proofs
 from harness.recording import Recording, Sampler, Stalls
 from harness.remote import RemoteCluster, RemoteSampler
@@ -96,14 +97,18 @@ def run(plan, out=None, named=(), tell=say):
     if plan.simulate:
         simulation.adapt_to_machine(plan)
     directory = new_directory(plan.title, out)
+    program = programs.Run(plan.program, directory, tell) if plan.program else None
     with interruptible():
         if plan.simulate:
             outcome.write_repro(directory, plan)
             recorded = simulation.record(plan, directory, tell)
             rows, notes, more = recorded.rows, recorded.notes, recorded.summary()
         else:
-            (rows, notes), more = record(plan, directory, named, tell), None
+            (rows, notes), more = record(plan, directory, named, tell, program), None
     with undisturbed() as came:  # a second Ctrl-C must not cost the report
+        if program:
+            found = program_verdict.conclude(program, tell)
+            rows, notes, more = found.rows + rows, notes + found.notes, {"program": found.summary}
         code = outcome.judge(directory, rows, notes, tell, more=more)
         plan.interrupted |= bool(came)
         came.clear()
@@ -116,11 +121,11 @@ def check(plan, named):
     plans.check(plan, named)
 
 
-def record(plan, directory, named, tell):
+def record(plan, directory, named, tell, program=None):
     """Runs the cluster, the faults and the clients. Returns the rows and notes of the harness's own checkers."""
     recording = Recording(directory / "history.jsonl")
     try:
-        return _carry_out(plan, directory, recording, named, tell)
+        return _carry_out(plan, directory, recording, named, tell, program)
     except (ClusterError, net.NetworkError, nemesis.NemesisError, OSError, subprocess.SubprocessError) as error:
         raise HarnessError(str(error)) from None
     finally:
@@ -145,7 +150,7 @@ def _cluster(plan):
     return Cluster(plan.nodes, plan.flags, plan.keep, network=network, spares=plan.spares)
 
 
-def _carry_out(plan, directory, recording, named, tell):
+def _carry_out(plan, directory, recording, named, tell, program):
     cluster = None
     try:
         with undisturbed():
@@ -153,7 +158,7 @@ def _carry_out(plan, directory, recording, named, tell):
             cluster.older = Path(plan.old) if plan.old else None
             if plan.secure:
                 cluster.secure()
-            if plan.etcd:
+            if plan.etcd or program:
                 cluster.serve_etcd()
         if plan.shape.changes_nodes:
             plan.shape.configure(cluster, distant=bool(plan.profile))
@@ -201,14 +206,16 @@ def _carry_out(plan, directory, recording, named, tell):
             cluster.restrict()
         if plan.secure and plan.reads_locally and not plan.kind.run:  # its clients change the global prefixes
             cluster.administer("user", "set", "client", "--roles", "clients,operators")
-        if plan.kind.history_prefix and not plan.endpoints:
+        if program:
+            program.prepare(cluster)
+        elif plan.kind.history_prefix and not plan.endpoints:
             cluster.enable_history(plan.kind.history_prefix, plan.kind.retention)
         if plan.endpoints:  # one is enough to find all
             plan.nodes = len(cluster.members)
             tell(f"all keys are under {cluster.prefix}, and are deleted at the end")
         with (plan.kind.load().Run(plan, cluster, recording) if plan.kind.run else contextlib.nullcontext() as features,
               proofs.Proof(plan, cluster) if proofs.applies(plan) else contextlib.nullcontext() as proof):
-            rows, watched = _watch(plan, cluster, events, recording, tell, features, proof)
+            rows, watched = _watch(plan, cluster, events, recording, tell, features, proof, program)
         if any(row["name"] == "verify" for row in rows):  # The members have already diverged.
             return rows, notes + watched
         verified, skipped = _verify(plan, cluster, all(row["valid"] is True for row in rows if row["name"] == "faults"))
@@ -226,13 +233,15 @@ def _verify(plan, cluster, healed):
         return verification.conclude(plan, cluster)
 
 
-def _watch(plan, cluster, events, recording, tell, features, proof):
+def _watch(plan, cluster, events, recording, tell, features, proof, program):
     progress = Progress(plan.seconds)
     header = {**plan.members, "backend": plan.network, "started_unix_us": time.time_ns() // 1000, "args": plan.arguments(),
               "faults": plan.nemeses, "read": plan.read, "control": plan.control, "recovery_us": int(plan.recovery * 1e6),
               "timeout_us": int(plan.timeout * 1e6), "records_crashes": not plan.endpoints}
     if features:
         header |= {"workload": plan.workload, "model": "register"}
+    if program:
+        header["program"] = str(plan.program)
     if plan.left_out:
         header["left_out"] = list(plan.left_out)
     if plan.spares:
@@ -258,13 +267,18 @@ def _watch(plan, cluster, events, recording, tell, features, proof):
             features.start()
         if cluster.network:
             recording.emit({"links": cluster.network.links(), "at": 0})
-        with undisturbed() as interrupts, Stalls(cluster.directory) as stalls, (RemoteSampler if plan.endpoints else Sampler)(cluster, recording):
+        with (undisturbed() as interrupts, Stalls(cluster.directory) as stalls,
+              (RemoteSampler if plan.endpoints else Sampler)(cluster, recording), program or contextlib.nullcontext()):
             try:
+                if program:
+                    program.start(cluster, recording)
                 with (health or contextlib.nullcontext(), eventual or contextlib.nullcontext(),
                       crashes.recorded([] if plan.endpoints else cluster.all_nodes, recording), runner):  # heals on the way out
                     _wait(driver, plan, interrupts, features.is_finished if plan.kind.ends_test else lambda: runner.ends_test)
             finally:
                 code = driver.finish(3 * plan.timeout)
+            if program:
+                program.finish(cluster, runner.faults, interrupts)
             plan.interrupted = bool(interrupts)
             interrupts.clear()
     finally:
@@ -314,7 +328,7 @@ def _driver(plan, cluster, recording, header, tell):
     return Driver(plan.register_part(), cluster.endpoints(), recording.path, recording.origin_us, header, tell,
                   cluster.environment | http_ports.environment(plan, cluster),
                   cluster.network.client_routes.values() if cluster.network else (),
-                  cluster.workload_options() if plan.endpoints else _variety(plan))
+                  cluster.workload_options() if plan.endpoints else [*_variety(plan), *programs.workload_options(plan)])
 
 
 def _variety(plan):

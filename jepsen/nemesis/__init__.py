@@ -7,7 +7,7 @@
     with cluster, nemesis.Runner(cluster, events, emit=history.write, now_us=clock):
         ...                                              # the clients' work; the exit heals everything
 
-A nemesis is a class in a file of this folder; being there registers it. README.md says how to write the next one.
+A nemesis is a class in a file of this folder; being there registers it. So does naming another file in parse(). README.md says how to write the next one.
 """
 
 import importlib
@@ -161,6 +161,7 @@ GROUPS = {
     "mistakes": ("copy-one", "copy-all", "foreign-node", "renumber"),
     "kill": ("kill-one", "kill-leader", "kill-minority", "kill-all", "torn-write"),
     "pause": ("pause-one", "pause-leader", "pause-minority"),
+    "followers": ("pause-follower", "hang-follower", "lag-follower"),
     "disk": ("disk-full", "disk-stuck", "disk-slow", "disk-eio", "power-loss", "outage", "slow-syncs"),
     "failed-reads": ("read-glitch", "bad-sector"),
     "clock": ("clock-jump", "clock-strobe", "clock-rate", "boot-jump", "boot-strobe", "boot-rate"),
@@ -172,14 +173,13 @@ GROUPS = {
 
 
 def parse(text):
-    """Names from "isolate-leader,kill": each a nemesis or a group; "none" is none. Raises NemesisError for unknown ones."""
-    names = []
-    for word in filter(None, (word.strip() for word in text.split(","))):
-        if word == "none":
-            continue
-        if word not in REGISTRY and word not in GROUPS:
+    """Names from "isolate-leader,kill": each a nemesis, a group or a Python file; "none" is none. Raises NemesisError for unknown ones."""
+    names, words = [], [word for word in map(str.strip, text.split(",")) if word not in ("", "none")]
+    groups = GROUPS | {word: _files.selected(word, words) for word in words if _files.is_file(word)}
+    for word in words:
+        if word not in REGISTRY and word not in groups:
             raise NemesisError(unknown("nemesis", word, [*GROUPS, *REGISTRY]))
-        names += [name for name in GROUPS.get(word, (word,)) if name not in names]
+        names += [name for name in groups.get(word, (word,)) if name not in names]
     return names
 
 
@@ -200,4 +200,6 @@ def prepare(cluster, names):
 REGISTRY = {}  # filled below: the modules need the names above
 from nemesis._schedule import Event, long_enough, schedule  # noqa: E402,F401  pylint: disable=wrong-import-position
 from nemesis._runner import Runner             # noqa: E402,F401  pylint: disable=wrong-import-position
+from nemesis import _files                     # noqa: E402       pylint: disable=wrong-import-position
+from nemesis._files import with_files          # noqa: E402,F401  pylint: disable=wrong-import-position
 REGISTRY.update(_load())

@@ -63,7 +63,7 @@ def _violations(results: Json, listed: list[Json]) -> list[str]:
 def _headlines(results: Json, judged: list[properties.Result]) -> list[str]:
     if found := causes.found(results):
         return [
-            f"{'Also: ' if i else ''}{causes.headline(cause)} ({words.tally(checkers)})."
+            f"{'Also: ' if i else ''}{causes.headline(cause)} ({words.tally(checkers)}){'' if i else caveat_clause(results)}."
             for i, (cause, checkers) in enumerate(found.items())
         ]
     if results.get("valid") is True:

@@ -39,6 +39,8 @@ const std::vector<std::string>& KnownVariables() {
       "QUORATE_SHORT_REVISIONS", "QUORATE_ADVERTISE_HTTP_ADDR", "QUORATE_GATEWAY_THREADS",
       // quorate::testing and `quorate test`
       "QUORATED_BINARY", "QUORATE_FAULT_SEED", "QUORATE_HTTP", "QUORATE_HTTP_ENDPOINTS",
+      // Set by the partition tests for a user's program.
+      "QUORATE_HISTORY",
       // Set by `quorate lock` for its child process, or used by tests.
       "QUORATE_FENCING_TOKEN", "QUORATE_BIN", "QUORATE_HOOK", "QUORATE_HANG",
       "QUORATE_LEADER_CHANGES", "QUORATE_LONG", "QUORATE_PROPERTY_SEEDS", "QUORATE_SITUATIONS"};

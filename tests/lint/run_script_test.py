@@ -187,10 +187,19 @@ class Dependencies(Machine):
         self.assertIn("quorate-peer-load", self.calls)
 
     def test_the_server_with_injected_bugs_is_built_only_on_demand(self):
-        for words, built in (("test -w register", False), ("test --control=stale-read", True), ("controls", True)):
+        for words, built in (
+            ("test -w register", False),
+            ("test -- ./program --config x", False),
+            ("test --control=stale-read", True),
+            ("controls", True),
+        ):
             self.shell(f"source ./run help >/dev/null; exec() {{ :; }}; jepsen {words}")
             self.assertIn("quorate-workload", self.calls)
             self.assertEqual("quorated-controls" in self.calls, built)
+
+    def test_the_harness_runs_in_the_callers_directory(self):
+        printed = self.shell('mkdir away; cd away; exec() { echo "$1 in $PWD."; }; source ../run jepsen test -- ./x')
+        self.assertIn(f"{self.home}/jepsen/run in {self.home}/away.", printed)
 
     def test_the_lab_builds_that_server_only_for_a_bug(self):
         for words, built in (

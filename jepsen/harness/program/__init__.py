@@ -1,0 +1,10 @@
+"""The user's own program, which runs beside the workload: `jepsen/run test -- PROGRAM`.
+
+command.py       the command, and what it can be combined with
+environment.py   its variables
+supervisor.py    the process that starts it, and ends all its descendants
+output.py        keeps a bounded part of its output
+run.py           its life during a test
+history.py       checks the history that it recorded; clock.py places that history among the faults
+verdict.py       its part of results.json, which report/program.py shows
+"""
