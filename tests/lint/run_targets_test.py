@@ -57,7 +57,7 @@ REAL "$@" -DCMAKE_UNAME="$(command -v uname)" && cp -a "build/$2" "$saved" """,
     "id": "echo 1000",
     "sudo": "exit 1",
     "npm": "mkdir node_modules",
-    **dict.fromkeys(("curl", "dpkg-shlibdeps", "file"), "exit 1"),
+    **dict.fromkeys(("curl", "dpkg-shlibdeps", "file", "patchelf"), "exit 1"),
 }
 
 

@@ -2,6 +2,7 @@
 """Builds the container image, and tests it alone and with compose.yaml.
 
 It needs root, podman with runc, netavark and aardvark-dns, and the free ports 7001-7003 and 7201-7203.
+It pulls no image: debootstrap makes the base image, and this machine's micromamba replaces micromamba's image.
 Docker Compose is installed from conda-forge if docker-compose is not on PATH."""
 
 import argparse
@@ -15,6 +16,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import tarfile
 import tempfile
 import threading
 
@@ -23,12 +25,15 @@ from container_support import ROOT, check, find_programs, run, start, wait_until
 NAME = f"quorate-check-{os.getpid()}"
 NODES = (1, 2, 3)
 INSECURE = "--env=QUORATE_INSECURE=true"
+CERTIFICATES = "etc/ssl/certs/ca-certificates.crt"
 # These settings also work where podman itself runs in a container.
 PODMAN_SETTINGS = """[containers]
 default_ulimits = ["nofile=4096:4096", "nproc=4096:4096"]
 [engine]
 runtime = "runc"
 cgroup_manager = "cgroupfs"
+[network]
+network_backend = "netavark"
 """
 
 
@@ -70,6 +75,21 @@ def status():
     return json.loads(request(1, "GET", "/status")[1])
 
 
+def import_image(cleanup, archive):
+    image = f"localhost/{NAME}-{archive.stem}"
+    podman("import", archive, image)
+    cleanup.callback(podman, "rmi", image, code=None)
+    return image
+
+
+def make_micromamba_image(cleanup, directory):
+    """Returns an image with the two files that the Dockerfile takes from micromamba's."""
+    with tarfile.open(directory / "micromamba.tar", "w", dereference=True) as archive:
+        archive.add(shutil.which("micromamba"), "bin/micromamba")
+        archive.add(f"/{CERTIFICATES}", CERTIFICATES)
+    return import_image(cleanup, directory / "micromamba.tar")
+
+
 def make_base_image(cleanup, directory):
     print("making a Debian 13 base image with debootstrap", flush=True)
     subprocess.run(
@@ -85,12 +105,10 @@ def make_base_image(cleanup, directory):
         directory / "base.tar",
         ".",
     )
-    podman("import", directory / "base.tar", f"localhost/{NAME}-base")
-    cleanup.callback(podman, "rmi", f"localhost/{NAME}-base", code=None)
-    return f"localhost/{NAME}-base"
+    return import_image(cleanup, directory / "base.tar")
 
 
-def build_image(cleanup, base, jobs):
+def build_image(cleanup, base, micromamba, jobs):
     image = f"localhost/{NAME}"
     subprocess.run(
         [
@@ -99,7 +117,9 @@ def build_image(cleanup, base, jobs):
             "--format=docker",
             "--network=host",
             "--layers=false",
+            "--pull=never",
             f"--build-arg=BASE_IMAGE={base}",
+            f"--build-arg=MICROMAMBA_IMAGE={micromamba}",
             f"--build-arg=JOBS={jobs}",
             "--tag",
             image,
@@ -144,6 +164,9 @@ def check_default_command(image):
         check(
             "Name:\tquorated\n" in process and "Uid:\t10001\t" in process, "quorated is PID 1 and is not root", process
         )
+        maps = podman("exec", container, "cat", "/proc/1/maps").stdout
+        runtimes = {word for word in maps.split() if "libstdc++" in word}
+        check(runtimes == {"/usr/local/lib/quorate/libstdc++.so.6"}, "it loads only the bundled libstdc++", runtimes)
         request(1, "PUT", "/v1/keys/hello", "world")
         podman("restart", container)
         wait_ready([1])
@@ -325,13 +348,18 @@ def main():
     needed = ["podman", "runc"] + ([] if options.image or options.base_image else ["debootstrap"])
     if os.geteuid() != 0 or not all(map(shutil.which, needed)):
         sys.exit(f"This check needs root and these packages: apt-get install {' '.join(needed)} netavark aardvark-dns")
+    if not options.image and not shutil.which("micromamba"):
+        sys.exit("This check needs micromamba on PATH to build the image. Use --image to test an existing image.")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     with contextlib.ExitStack() as cleanup:
         directory = pathlib.Path(cleanup.enter_context(tempfile.TemporaryDirectory(prefix="quorate-container-")))
         (directory / "containers.conf").write_text(PODMAN_SETTINGS)
         os.environ["CONTAINERS_CONF"] = str(directory / "containers.conf")
         image = options.image or build_image(
-            cleanup, options.base_image or make_base_image(cleanup, directory), options.jobs
+            cleanup,
+            options.base_image or make_base_image(cleanup, directory),
+            make_micromamba_image(cleanup, directory),
+            options.jobs,
         )
         check_closed_by_default(image)
         check_default_command(image)
