@@ -82,13 +82,13 @@ def _measures_ttls_and_sets_sizes(fault: Fault) -> str:
     return "chooses the storage sizes itself" if fault.of == "logs" else _measures_ttls(fault)
 
 
-def _etcd(name: str, clients: str, text: str, **traits: Any) -> Workload:
+def _etcd(name: str, clients: str, text: str, retention: str = etcd.RETENTION, **traits: Any) -> Workload:
     return Workload(
         name,
         f"{text} through the etcd port",
         etcd_clients=f"harness.etcd.{clients}",
         history_prefix=etcd.HISTORY_PREFIX,
-        retention=etcd.RETENTION,
+        retention=retention,
         supports_profile=False,
         **traits,
     )
@@ -210,6 +210,14 @@ _ENTRIES = (
         server_settings={"--watch-bytes": "4KiB"},  # A mirror must reload after missing about a second.
         excludes=_measures_ttls,
         supports_profile=False,
+    ),
+    _etcd(
+        "etcd-quiet",
+        "quiet.clients:QuietWatches",
+        "watches of rarely changed keys",
+        model="register",
+        retention=etcd.QUIET_RETENTION,
+        server_settings=etcd.LARGE_LOGS,
     ),
 )
 _BY_NAME = {one.name: one for one in _ENTRIES}

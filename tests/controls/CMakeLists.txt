@@ -1,6 +1,7 @@
 # `quorated-controls`: the server with the known bugs of raft/injected_bugs.h, for `jepsen/run controls` only. The objects of
 # the simulator stand before the server's libraries, so that the linker has no need of the same parts from those.
-add_executable(quorated-controls main.cc handshake_bug.cc linked_bugs.cc memory_bugs.cc read_floor_bug.cc snapshot_bug.cc)
+add_executable(quorated-controls main.cc handshake_bug.cc linked_bugs.cc memory_bugs.cc read_floor_bug.cc snapshot_bug.cc
+                                 watch_bugs.cc)
 # The linker prefers these builds to the libraries'. The first is the only file of the database with an injected bug. The second must
 # remain an object of its own, because memory_bugs.cc wraps one of its calls.
 set(own_objects ${PROJECT_SOURCE_DIR}/storage/state/db/state_reader.cc ${PROJECT_SOURCE_DIR}/src/memory/acquire.cc)
@@ -21,7 +22,7 @@ endforeach()
 target_link_options(quorated-controls PRIVATE LINKER:--allow-multiple-definition)
 target_link_options(quorated-controls PRIVATE LINKER:--wrap=fsync  # for linked_bugs.cc
                                               LINKER:--wrap=_ZN7quorate13WatchedThread9SampleAllEv)
-# The functions that linked_bugs.cc, memory_bugs.cc, handshake_bug.cc and snapshot_bug.cc wrap.
+# The functions that the other files of this folder wrap.
 set(HTTP_HANDLE _ZN7quorate7HttpApi6HandleERKNS_11HttpRequestESt8functionIFvNS_9HttpReplyEEE)
 set(ETCD_HANDLE _ZN7quorate7EtcdApi6HandleERKNS_11HttpRequestESt8functionIFvNS_9HttpReplyEEE)
 set(WAKE_ON_RELEASE _ZN7quorate6memory4Pool13WakeOnReleaseEPKvSt8functionIFvvEE)
@@ -29,7 +30,9 @@ set(MAKE_HELLO _ZN7quorate6server9MakeHelloERKNS0_12PeerIdentityERKNS0_12KnownMe
 set(MAKE_REPLY _ZN7quorate6server14MakeHelloReplyERKNS0_12PeerIdentityERKNS0_12KnownMembersE)
 set(INSTALLED _ZN7quorate4raft4Raft19OnSnapshotInstalledENSt6chrono8durationIlSt5ratioILl1ELl1000000EEEERKNS0_12SnapshotMarkE)
 set(PARSE_LEVEL _ZN7quorate10ParseLevelESt17basic_string_viewIcSt11char_traitsIcEE)
-foreach(method PARSE_LEVEL HTTP_HANDLE ETCD_HANDLE WAKE_ON_RELEASE MAKE_HELLO MAKE_REPLY INSTALLED)
+set(SKIP_UNCHANGED _ZNK7quorate7storage9ChangeLog13SkipUnchangedESt17basic_string_viewIcSt11char_traitsIcEES5_m)
+set(DRAIN_WATCHES _ZN7quorate7EtcdApi12DrainWatchesEv)
+foreach(method PARSE_LEVEL HTTP_HANDLE ETCD_HANDLE WAKE_ON_RELEASE MAKE_HELLO MAKE_REPLY INSTALLED SKIP_UNCHANGED DRAIN_WATCHES)
   target_compile_definitions(quorated-controls PRIVATE QUORATE_${method}="${${method}}")
   target_link_options(quorated-controls PRIVATE LINKER:--wrap=${${method}})
 endforeach()

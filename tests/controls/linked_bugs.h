@@ -12,6 +12,10 @@ void InjectSharedReadFloor();
 HttpReplyCallback RaiseReadFloor(const HttpRequest& request, HttpReplyCallback respond);
 void ApplyReadFloor(Level& level);
 
+void InjectSnapshotSkipsChanges();
+void InjectIgnoredSummary();
+void InjectNoLastPosition();
+
 }  // namespace quorate
 
 namespace quorate::storage {

@@ -8,6 +8,7 @@
     lease_checker.py the checks of keep-alives and of keys that share a lease
     locks.py         contended locks and elections, as a part of etcd-lease
     mvcc/            large values, stalled readers and compactions, as a part of etcd-watch
+    quiet/           watches of ranges that stay unchanged beyond the retention
     reported.py      the check that reads never go backwards
     tally.py         the result of a check that the clients make
 """

@@ -2,6 +2,7 @@
 
 import contextlib
 import threading
+from pathlib import Path
 from typing import Any, Callable
 
 from cluster import Cluster, wait_until
@@ -26,7 +27,7 @@ class EtcdDriver(ThreadDriver):
         header = {"workload": plan.workload, "model": plan.kind.model, **header}
         super().__init__(plan, history, origin_us, header, on_progress)
         self.workload: Workload = plan.kind.load()()
-        self._cluster, self._reported = cluster, Reported()
+        self._cluster, self._history, self._reported = cluster, Path(history), Reported()
         self._tls = tls_context(cluster.directory / "certs", "client") if plan.secure else None
         if self._tls:
             self._tls.set_alpn_protocols(["h2"])
@@ -53,7 +54,7 @@ class EtcdDriver(ThreadDriver):
 
     def rows(self) -> list[Json]:
         """Returns the results of the checks that the clients make themselves."""
-        return [*self.workload.rows(), self._reported.tally.row()]
+        return [*self.workload.rows(self._history), self._reported.tally.row()]
 
     def _new_worker(self, name: str) -> Worker:
         return Worker(self, self._cluster, self._tls, self._reported, name)

@@ -6,6 +6,7 @@ those. lease_checker.py judges all of them.
 
 import collections
 from collections.abc import Callable
+from pathlib import Path
 
 from etcd_client import Message
 from harness.etcd import lease_checker
@@ -72,7 +73,7 @@ class Leases(Workload):
         for lease in self._attached[-RECENT:]:
             worker.insist(self._read, worker, lease, True)
 
-    def rows(self) -> list[Json]:
+    def rows(self, history: Path) -> list[Json]:
         return [lease_checker.check(list(self._all.values())), self._locks.tally.row()]
 
     def _grant(self, worker: Worker) -> None:

@@ -5,6 +5,9 @@ from harness import HarnessError, USAGE
 
 HISTORY_PREFIX = "etcd/"
 RETENTION = "10s"  # Most watches can resume after a fault, and old versions are still removed during a test.
+QUIET_RETENTION = "2s"  # of etcd-quiet, whose watches must outlast it
+# Only a nemesis with small logs may make a node of etcd-quiet install a snapshot, because that excuses cancellations.
+LARGE_LOGS = {"--log-retain": "256MiB", "--log-max": "1GiB"}
 
 
 def parse_levels(text: str) -> list[tuple[str, int]]:

@@ -2,6 +2,7 @@
 
 import math
 from collections.abc import Callable
+from pathlib import Path
 
 from etcd_client import Message
 from harness.etcd.follower import REQUIRE_LEADER, Follower
@@ -108,5 +109,5 @@ class Watches(Workload):
         for watcher in self._staying:
             watcher.await_position(worker, last_change)
 
-    def rows(self) -> list[Json]:
+    def rows(self, history: Path) -> list[Json]:
         return self._mvcc.rows()

@@ -51,6 +51,9 @@ class Worker:
         self._uses_gateway = False
         self.node: Node = self.chance.choice(list(cluster))
 
+    def members(self) -> list[int]:
+        return [node.id for node in self._cluster]
+
     def connection(self) -> GrpcClient:
         """Returns the connection to `node`. Raises OSError."""
         if self.node.id not in self._connections:
@@ -157,11 +160,13 @@ class Worker:
         if operation and (not_executed or operation["f"] == "read"):
             self.finish(operation, type="fail", error=error)
         elif operation:
-            self.driver.record(operation | {"type": "info", "error": error})
+            operation |= {"type": "info", "error": error}
+            self.driver.record(operation)
             self._client = next(self.driver.client_numbers)  # The write may still take effect.
 
     def finish(self, operation: Json, **fields: Any) -> None:
-        self.driver.record(operation | {"type": "ok", "returned": self.driver.now_us()} | fields)
+        operation |= {"type": "ok", "returned": self.driver.now_us()} | fields
+        self.driver.record(operation)
 
     def read_range(self, operation: Json, strong: bool, **fields: Any) -> Message | None:
         """Adds the level and the certificate to the operation, which the caller finishes."""
@@ -191,17 +196,20 @@ class Worker:
             )
         return reply
 
-    def write(self, key: str) -> None:
+    def write(self, key: str) -> Json:
+        """Like delete(), it returns the operation as it was recorded."""
         operation = self.begin("write", key=key)
         operation["value"] = f"v{operation['op']}"
         metadata = self.chance.choice((None, WITH_TOKEN))
         if reply := self.call_in_any_form(operation, "Put", metadata, key=key, value=operation["value"]):
             self.finish(operation, revision=reply.header.revision)
+        return operation
 
-    def delete(self, key: str) -> None:
+    def delete(self, key: str) -> Json:
         operation = self.begin("delete", key=key)
         if reply := self.call_in_any_form(operation, "DeleteRange", key=key):
             self.finish(operation, revision=reply.header.revision, result=reply.deleted)
+        return operation
 
     def insist(self, action: Callable[..., object], *arguments: Any) -> None:
         """Repeats a final read until it succeeds. Raises TimeoutError if it never does."""
@@ -251,6 +259,6 @@ class Workload:
         """Runs the final reads, after the last step."""
         raise NotImplementedError
 
-    def rows(self) -> list[Json]:
-        """Returns the results of the workload's own checks."""
+    def rows(self, history: Path) -> list[Json]:
+        """Returns the results of the workload's own checks. The history has all faults by then."""
         return []

@@ -31,7 +31,7 @@ def conditions_of(plan: Plan) -> Conditions:
 def flags_of(plan: Plan, node: int) -> list[str]:
     has_sizes = plan.kind.sets_sizes or any(REGISTRY[name].sets_sizes for name in plan.nemeses)
     min_segment = MIN_VALUES_PER_SEGMENT * (plan.shape.value_bytes or 0)
-    defaults = tuple(server_settings.BUFFERS)
+    defaults = (*server_settings.BUFFERS, *plan.kind.server_settings)
     sizes = [] if has_sizes else storage_flags(plan.seed, node, defaults=defaults, min_segment=min_segment)
     chosen = server_settings.choose(plan.seed, node, not plan.kind.sets_sizes, plan.shape.value_bytes)
     if (plan.etcd or plan.kind.run) and not plan.old:  # Only these use the gateways.
