@@ -20,6 +20,7 @@ class Documented(enum.Enum):
     DUPLICATE = "Put within an open-ended or a later nested delete"
     TIES = "Records that sort as equal"
     LONG_KEY = "Key, including the history prefix"
+    FORGOTTEN_COMPACT = "Watch from before a `Compact`"
 
 
 class Difference(Exception):

@@ -57,7 +57,7 @@ class Faults:
         self._stores.faulty = self.isolated = None
 
     def _strike(self, node: Node, action: str) -> None:
-        self._stores.faulty = node.id
+        self._stores.note_fault(node.id)
         if action == "partitions":
             self._cluster.network.partition([node.id], self._stores.nodes.keys() - {node.id})
             self.isolated = node.id

@@ -107,6 +107,7 @@ class Pair:
             self.revisions.indexes.append(index)
         if method == "Compact":
             self.revisions.floor = request["revision"]
+            self.stores.note_compaction()
         self.highest = max(self.highest, index)
 
     def _send(self, node: int, method: str, request: Fields, as_json: bool) -> Reply:

@@ -53,6 +53,17 @@ class Stores:
         self.etcd = Endpoint(etcd)
         self.nodes = {node.id: Endpoint(node.etcd_address) for node in cluster}
         self.faulty: int | None = None  # the node that is down or cut off
+        # The nodes that have had a fault, the latest last. Each may have restarted or installed a snapshot since the last
+        # Compact, which it then does not remember.
+        self.forgetful: list[int] = []
+
+    def note_fault(self, node: int) -> None:
+        self.faulty = node
+        self.forgetful.append(node)
+
+    def note_compaction(self) -> None:
+        """The node of the latest fault may not have caught up yet."""
+        del self.forgetful[:-1]
 
     def healthy_node(self) -> int:
         faulty = self.faulty

@@ -18,6 +18,7 @@ class Watch:
     next_revision: int
     events: list[Message] = field(default_factory=list)
     end: Fields | None = None  # why the server rejected or cancelled it
+    addresses: set[Address | None] = field(default_factory=set)  # at which it was created or resumed
 
 
 class WatchStream:
@@ -81,6 +82,7 @@ class WatchStream:
         watch = self.watches.setdefault(
             watch_id, Watch(request, request.get("start_revision") or reply.header.revision + 1)
         )
+        watch.addresses.add(self.address)
         if reply.canceled:
             watch.end = {"rejected": reply.cancel_reason}
 

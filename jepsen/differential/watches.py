@@ -8,7 +8,7 @@ from differential.calls import Address, Fields
 from differential.comparison import Difference, Documented, compare_events
 from differential.generator import MAX_KEY_BYTES
 from differential.pair import MARKER, Pair
-from differential.watch_stream import WatchStream
+from differential.watch_stream import Watch, WatchStream
 
 TOO_LARGE = {"rejected": "etcdserver: request is too large"}
 
@@ -52,6 +52,10 @@ class Watches:
             stream.catch_up(revisions.indexes[-1])
         for watch_id, stream in list(self._open.items()):
             ours, theirs = stream.watches[watch_id], self._theirs.watches[watch_id]
+            if self._outlived_a_forgotten_compact(ours, theirs):
+                self._pair.counts[Documented.FORGOTTEN_COMPACT] += 1
+                self._open.pop(watch_id).cancel(watch_id)
+                continue
             if revisions.to_etcd(ours.end) != theirs.end:
                 raise Difference(
                     "a watch ends differently",
@@ -68,6 +72,10 @@ class Watches:
     def close(self) -> None:
         for stream in (self._theirs, *self._ours.values()):
             stream.disconnect()
+
+    def _outlived_a_forgotten_compact(self, ours: Watch, theirs: Watch) -> bool:
+        forgetful = {self._stores.nodes[node].address for node in self._stores.forgetful}
+        return bool(not ours.end and theirs.end and theirs.end.get("compact_revision") and ours.addresses & forgetful)
 
     def _address(self, node: int) -> Address:
         return self._stores.nodes[self._stores.healthy_node() if node == self._stores.faulty else node].address

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """Compares the etcd port with a real etcd for a few seeds, and checks that the comparison catches injected differences."""
 
+import contextlib
 import copy
 import os
 import random
@@ -13,8 +14,9 @@ from differential.calls import UNAVAILABLE, Failure
 from differential.comparison import Difference, Documented, Inconclusive, compare_events
 from differential.pair import Counts, Pair
 from differential.scenario import run_seed
-from differential.stores import why_unavailable
+from differential.stores import start_stores, why_unavailable
 from differential.transcripts import compare_transcripts
+from differential.watches import Watches
 from differential.writers import Completed, call_with_outcome, serial_order
 from etcd_client.chunks import ChunkError, check_range_chunks, check_snapshot_chunks
 from processes import ROOT
@@ -43,6 +45,24 @@ class WithEtcd(unittest.TestCase):
     def test_an_injected_bug_of_the_server_is_a_difference(self):
         with self.assertRaisesRegex(Difference, r"the (events of a watch|replies to \w+) differ"):
             run_until_conclusive(SEEDS[0], bug="blind-put-under-prefix")
+
+    def test_only_a_node_with_a_fault_may_forget_a_compaction(self):
+        chance, counts = random.Random(1), Counts()
+        with start_stores("", chance, "", size=1) as stores:
+            pair, node = Pair(stores, chance, counts), stores.cluster[1]
+            for _ in range(2):
+                pair.call("Put", {"key": b"other"})
+            pair.call("Compact", {"revision": pair.revisions.current})
+            stores.cluster.administer("snapshot")  # A restart would otherwise apply the compaction again.
+            node.terminate()
+            node.start()
+            stores.cluster.wait_ready()
+            with contextlib.closing(Watches(pair, "")) as watches:
+                watches.add({"key": b"a/", "start_revision": pair.revisions.current - 1})
+                self.assertRaisesRegex(Difference, "a watch ends differently", watches.compare)
+                stores.forgetful.append(node.id)
+                watches.compare()
+        self.assertEqual(counts[Documented.FORGOTTEN_COMPACT], 1)
 
     def test_streams_send_the_same_messages(self):
         self.assertGreater(compare_transcripts(), 0)
