@@ -16,7 +16,7 @@ import net
 import simulated
 import situations
 from cluster import Cluster, ClusterError
-from harness import HarnessError, INTERRUPTED, crashes, fault_list, http_ports, outcome, plan as plans, shape, terms, verification
+from harness import HarnessError, INTERRUPTED, crashes, fault_list, http_ports, outcome, plan as plans, shape, terms, timing, verification
 from harness.all_features import rebuilds
 from harness.database import DatabaseCluster
 from harness.database_driver import DatabaseDriver
@@ -237,7 +237,7 @@ def _watch(plan, cluster, events, recording, tell, features, proof, program):
     progress = Progress(plan.seconds)
     header = {**plan.members, "backend": plan.network, "started_unix_us": time.time_ns() // 1000, "args": plan.arguments(),
               "faults": plan.nemeses, "read": plan.read, "control": plan.control, "recovery_us": int(plan.recovery * 1e6),
-              "timeout_us": int(plan.timeout * 1e6), "records_crashes": not plan.endpoints}
+              "timeout_us": int(plan.timeout * 1e6), "records_crashes": not plan.endpoints, **timing.header(plan)}
     if features:
         header |= {"workload": plan.workload, "model": "register"}
     if program:

@@ -3,7 +3,7 @@
 import struct
 
 from cluster import Cluster, Node
-from nemesis import Fault, Nemesis, _hook, _shared_file
+from nemesis import Fault, Nemesis, _hook, _shared_file, logs
 
 CALLS = ("open", "read", "write", "sync", "rename", "unlink")  # numbered from 1; "rename" includes hard links
 NUMBER = struct.Struct("Q")
@@ -49,24 +49,21 @@ def prepare(cluster: Cluster) -> None:
     """Gives each node its `hangs`. Call it before the nodes start."""
     _hook.prepare(cluster)
     for node in cluster:
-        node.hangs = Hangs(node)
+        if not node.hangs:
+            node.hangs = Hangs(node)
 
 
-class FileHang(_hook.Hooked, Nemesis):
-    name = "file-hang"
-    help = "one node, usually the leader, hangs in every open, read, write, fsync, rename or unlink of one kind of file"
-    hold = (9.0, 12.0)
-    recovery = 7.0
+class Hanging(_hook.Hooked):
+    """For nemeses that hang a file operation, before their other base."""
+
     node: Node | None = None
 
     @classmethod
     def prepare(cls, cluster: Cluster) -> None:
         prepare(cluster)
 
-    def begin(self) -> Fault:
-        node = self.node = self.leader() if self.random.random() < 0.7 else self.some(1)[0]
-        files = self.random.choices(list(FILES), WEIGHTS)[0]
-        call = self.random.choice(FILES[files][1])
+    def hang(self, node: Node, call: str, files: str) -> Fault:
+        self.node = node
         node.hangs.begin(call, files)
         return Fault([node.id], f"every {call} of {files} hangs at node {node.id}")
 
@@ -76,3 +73,40 @@ class FileHang(_hook.Hooked, Nemesis):
 
     def was_active(self) -> bool:
         return bool(self.node and self.node.hangs.blocked)
+
+
+class FileHang(Hanging, Nemesis):
+    name = "file-hang"
+    help = "one node, usually the leader, hangs in every open, read, write, fsync, rename or unlink of one kind of file"
+    hold = (9.0, 12.0)
+    recovery = 7.0
+
+    def begin(self) -> Fault:
+        node = self.leader() if self.random.random() < 0.7 else self.some(1)[0]
+        files = self.random.choices(list(FILES), WEIGHTS)[0]
+        return self.hang(node, self.random.choice(FILES[files][1]), files)
+
+
+class HangLeader(Hanging, Nemesis):
+    name = "hang-leader"
+    help = "like file-hang, but always at the leader, and in a call that soon stops its writes"
+    hold = (7.0, 8.0)
+    recovery = FileHang.recovery
+    sets_sizes = True
+    # The log's thread, the one that prepares its segments, the applier and the flushes.
+    HANGS = (
+        ("sync", "log segments"),
+        ("open", "log segments"),
+        ("read", "tables"),
+        ("write", "tables"),
+        ("sync", "tables"),
+    )
+    SIZES = ("--segment-bytes", "64KiB", "--memtable-bytes", "64KiB", "--cache-bytes", "0")
+
+    @classmethod
+    def prepare(cls, cluster: Cluster) -> None:
+        super().prepare(cluster)
+        logs.replace_flags(cluster, cls.SIZES)
+
+    def begin(self) -> Fault:
+        return self.hang(self.leader(), *self.random.choice(self.HANGS))

@@ -8,7 +8,7 @@ MODULES = {
     "Partitions": ("partitions",),
     "Bad links": ("links", "transfers", "clients", "ports", "dns"),
     "Crashes": ("kills", "crash_stories"),
-    "Pauses": ("pauses",),
+    "Pauses": ("pauses", "followers"),
     "Storage faults": ("disks", "hangs", "failed_reads", "corruption", "logs"),
     "Clock faults": ("clocks",),
     "Elections": ("election_stories", "read_stories"),
@@ -31,4 +31,4 @@ def grouped(faults: Iterable[str]) -> dict[str, list[str]]:
 
 
 def description(fault: str) -> str:
-    return str(nemesis.REGISTRY.get(fault, nemesis.Nemesis).help)
+    return str(nemesis.REGISTRY.get(fault, nemesis.Nemesis).help).replace("`", "")
