@@ -10,8 +10,10 @@ from pathlib import Path
 
 INCLUDE = Path(__file__).resolve().parents[2] / "client/include"
 COMPILER = Path(shutil.which(os.environ.get("CXX", "c++")) or "c++")
-# A Clang in the same directory finds the same libraries.
-COMPILERS = sorted({COMPILER, *COMPILER.parent.glob("clang++")})
+# Users' programs may use the system's older compilers, which find only the system's libraries.
+HAS_SYSTEM_LIBRARIES = all(Path("/usr/include", header).exists() for header in ("boost/asio.hpp", "tl/expected.hpp"))
+OTHERS = ("g++-12", "clang++") if HAS_SYSTEM_LIBRARIES else ()
+COMPILERS = sorted({COMPILER, *map(Path, filter(None, map(shutil.which, OTHERS)))})
 PARAMETERS = "Client& client, Txn& txn, SnapshotReader& snapshot, std::string text, std::string_view view"
 ERROR = re.compile(r"^<stdin>:(\d+):\d+: error", re.MULTILINE)
 
