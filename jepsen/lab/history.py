@@ -102,7 +102,7 @@ class History:
         if not seconds:
             return []
         return [
-            f"this report is complete only after {seconds} s: of the time before, it has the violations that the lab "
+            f"it is complete only after {seconds} s: of the time before, this report has the violations that the lab "
             "found while it ran, and only some operations and faults"
         ]
 
@@ -124,6 +124,7 @@ class History:
             "read": "strong,bounded,session,eventual",
             "control": self._last_bug,
             "recovery_us": 10_000_000,
+            "partial": bool(self._complete_since),
         }
         return "".join(json.dumps(line, separators=(",", ":")) + "\n" for line in (header, *lines))
 

@@ -97,7 +97,9 @@ class Session:
         reported = (
             {name: quick.status[name] for name in STATUS_FIELDS if quick.status.get(name) is not None} if reads else {}
         )
-        self.history.add_event({"sample": node, "at": at, **({"role": state} if state != "up" else reported)})
+        self.history.add_event(
+            {"sample": node, "at": at, "role": "unreachable" if state == "up" else state, **reported}
+        )
         self._values[node] = reads.get("eventual", {}).get("result", self._values.get(node))
         placement = self.cluster.network.placement
         region = {"region": placement.region_of(node)} if placement else {}

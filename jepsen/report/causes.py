@@ -2,7 +2,7 @@
 
 from typing import Any, Iterable
 
-from report.history import History, as_text, count
+from report.history import History, as_sentence, as_text, count
 
 Json = dict[str, Any]
 
@@ -60,6 +60,9 @@ CAUSES = {
     "etcd-locks": "An etcd lock or election was granted to the wrong client",
     "etcd-model": "The results of etcd calls did not match the watched changes",
     "etcd-events": "An etcd watch missed, repeated or misreported events",
+    "etcd-quiet-events": "An etcd watch of a quiet range missed, repeated or misreported events",
+    "etcd-quiet-stops": "A node stopped without telling a quiet etcd watch its position",
+    "etcd-quiet-ends": "An etcd watch was cancelled without a documented reason",
     "etcd-order": "Revisions of the etcd port went backwards",
     "etcd-compaction": "A compaction removed other revisions than were reported",
     "read-your-writes": "Session reads missed the client's own writes",
@@ -94,6 +97,8 @@ CAUSES = {
     "two-leaders": "Two nodes were leaders of the same term",
     "nodes": "A node exited unexpectedly",
     "corruption": "A node found corruption that no fault had caused",
+    "program-history": "The history that the program recorded is invalid",
+    "program": "The program failed",
     "clients": "A client program crashed",
     "answered": "The executed writes differ from the answered ones",
     "copies": "A follower received the same entries repeatedly",
@@ -122,7 +127,9 @@ CAUSES = {
     "refusals": "Operations were rejected without a valid reason",
     "errors-without-fault": "Operations failed while no fault was active",
     "availability": "The cluster was unavailable despite a healthy majority",
+    "failover": "Writes paused for too long although only one node had a fault",
     "sick-follower": "Calls failed although only one follower had a fault",
+    "slow-reads": "Reads waited for a sick follower instead of asking another node",
     "eventual-service": "Eventual reads failed at a node that was running and had caught up",
     "read-back": "The final reads were not served",
 }
@@ -178,7 +185,7 @@ def evidence(results: Json, violations: list[Json], cause: str) -> str:
     """The first violation with that cause, or else the details of the check that failed."""
     sentences = [one["sentence"] for one in violations if one["group"] == cause]
     details = [
-        as_text(row.get("detail") or "")
+        as_sentence(row.get("detail") or "")
         for row in objects(results, "checkers")
         if row.get("valid") != "unknown"
         and (row.get("name") == cause or isinstance(row.get("causes"), dict) and cause in row["causes"])

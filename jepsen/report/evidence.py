@@ -12,7 +12,7 @@ from typing import Any
 
 import quantity
 from report.causes import Json
-from report.history import MAX_LINE, as_text, count, is_answer, was_injected
+from report.history import MAX_LINE, as_text, count, is_answer, is_from_harness, was_injected
 
 ENOUGH_WRITES = 100  # so many give the checkers something to compare, however many others failed
 NOT_WRITES = ("read", "watch", "follow", "observe", "use")
@@ -37,7 +37,8 @@ class Evidence:
 
 
 def read(path: Path) -> Evidence | None:
-    """Returns None for the history of another system, or one that cannot be read a second time."""
+    """Returns None for the history of another system, for one that says nothing about faults, and for one that cannot be
+    read a second time."""
     if not path.is_file():
         return None
     with open(path, "rb") as file:
@@ -49,7 +50,8 @@ def read(path: Path) -> Evidence | None:
             reader.take(line)
     if not header.get("records_crashes"):
         reader.found.crashes = reader.implied_crashes
-    return reader.found
+    found = reader.found
+    return found if is_from_harness(header) or found.faults or found.crashes or found.partitioned else None
 
 
 def planned_seconds(header: Json) -> float | None:

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 
 MAX_OPS = 300_000  # drawn; a longer history is thinned evenly, and the page says so
 MAX_TEXT = 240  # characters of a value, a detail
+MAX_SENTENCE = 2500  # characters of a checker's finding
 MAX_LINE = 4 << 20  # bytes
 MAX_SIDE_EVENTS = 400_000  # samples; a tenth of a second each, three nodes: four hours
 MAX_LANES = 400
@@ -76,6 +77,11 @@ class History:
         return len(self.clients)
 
     @property
+    def attempted_faults(self):
+        """What every count of faults covers: also those that missed, but no stall of the machine."""
+        return [fault for fault in self.faults if fault["fault"] != STALL]
+
+    @property
     def total(self):
         return sum(self.counts.values())
 
@@ -139,6 +145,16 @@ def as_text(value):
     return shorten(json.dumps(value, ensure_ascii=False))
 
 
+def as_sentence(value):
+    """A checker's finding, which often ends with what matters most, such as the last error."""
+    return shorten(value, MAX_SENTENCE) if isinstance(value, str) else as_text(value)
+
+
+def is_from_harness(header):
+    """Only the harness is known to record all faults, and the end of a complete test."""
+    return "args" in header
+
+
 class _Reader:
     """Sorts lines into the history."""
 
@@ -172,7 +188,7 @@ class _Reader:
     def end(self, row):
         at = count(row["end"])
         if at is None:
-            return "no valid `end`"
+            return 'no valid "end"'
         self.history.end, self.history.finished = max(self.history.end, at), True
         return None
 
@@ -180,10 +196,10 @@ class _Reader:
         number, invoked, client = count(row["op"]), count(row.get("invoked")), count(row.get("client"))
         kind = row.get("type")
         if number is None or invoked is None or client is None or kind not in TYPES[:3]:
-            return "an operation without valid `op`, `client`, `invoked` or `type`"
+            return 'an operation without valid "op", "client", "invoked" or "type"'
         returned = count(row.get("returned"))
         if returned is None and kind != "info" or returned is not None and returned < invoked:
-            return f"operation {number} is `{kind}` without a valid `returned`"
+            return f'operation {number} is "{kind}" without a valid "returned"'
         history = self.history
         if kind == "fail" and is_answer(row.get("error")):
             kind = row["type"] = DECLINED
@@ -256,7 +272,7 @@ class _Reader:
     def sample(self, row):
         node, at = count(row["sample"]), count(row.get("at"))
         if node is None or at is None:
-            return "a sample without valid `sample` (the node) or `at`"
+            return 'a sample without valid "sample" (the node) or "at"'
         samples = self.history.samples
         if len(samples["at"]) >= MAX_SIDE_EVENTS:
             return "too many samples, so this one is not drawn"
@@ -271,7 +287,7 @@ class _Reader:
     def fault(self, row):
         at, until = count(row.get("at")), count(row.get("until"))
         if at is None:
-            return "a fault without a valid `at`"
+            return 'a fault without a valid "at"'
         nodes = row.get("nodes")
         nodes = [n for n in map(count, nodes) if n is not None] if isinstance(nodes, list) else []
         self.history.end = max(self.history.end, at, until or 0)
@@ -282,7 +298,7 @@ class _Reader:
     def links(self, row):
         at, changes, states = count(row.get("at")), row["links"], []
         if at is None or not isinstance(changes, list):
-            return "links without a valid `at` or list"
+            return 'links without a valid "at" or list'
         for change in changes:
             if not (isinstance(change, list) and len(change) == 3 and count(change[0]) and count(change[1]) and
                     change[2] in LINK_STATES):
@@ -294,7 +310,7 @@ class _Reader:
 
 
 def was_injected(fault):
-    """False for a fault line that only explains an outage: a nemesis that injected nothing, or a stall of the machine."""
+    """False for a fault line that only explains an outage: a nemesis that missed its aim, or a stall of the machine."""
     return not fault.get("missed") and fault["fault"] != STALL
 
 

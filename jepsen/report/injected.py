@@ -1,5 +1,7 @@
 """The causes that may lead the report of each injected bug. `jepsen/run controls` fails on any other headline."""
 
+from collections.abc import Collection
+
 # These controls only make a rare path common. A test with one is judged like a test of the real server.
 HARMLESS = ("small-allowances", "separate-values")
 
@@ -20,11 +22,18 @@ EXPECTED = {
     "keys-never-expire": ("expired-late",),
     "watch-gap": ("watch-gap",),
     "watch-twice": ("watch-repeat",),
+    "snapshot-skips-changes": ("etcd-quiet-events",),
+    "ignored-summary": ("etcd-quiet-ends",),
+    "no-last-position": ("etcd-quiet-stops",),
     "unchanged-misses-inserts": ("phantom",),
     "blind-put-under-prefix": ("answers", "states"),
     "lease-ends-early": ("leases",),
     "ready-without-quorum": ("ready-but-failing",),
     "unwatched-threads": ("ready-but-failing", "availability"),
+    "stalled-leader-stays": ("failover",),
+    "never-gives-way": ("failover",),
+    "port-never-races": ("slow-reads",),
+    "no-races": ("slow-reads",),
     "expired-view": ("answers", "states", "replicas", "verify"),
     "early-sweep": ("nodes", "corruption", "verify"),
     "no-directory-sync": ("nodes", "corruption", "lost-write", "log-diverged"),
@@ -58,3 +67,14 @@ EXPECTED = {
     "lock-unfenced": ("lock",),
     "slow-clock": ("bounded", "certificates"),
 }
+
+
+def outcome(control: str, found: Collection[str]) -> tuple[bool, str] | None:
+    """Whether the causes that were found show the injected bug, and that in words. None without a bug."""
+    if not control or control in HARMLESS:
+        return None
+    if not found:
+        return False, f"Not found: the injected bug {control}"
+    if any(cause in found for cause in EXPECTED.get(control, ())):
+        return True, f"Found: the injected bug {control}"
+    return False, f"The injected bug {control} may not be the cause"

@@ -21,7 +21,9 @@ def fault_lanes(history: History, most: int) -> list[tuple[str, list[int]]]:
     """
     lanes: dict[str, list[list[int]]] = {}
     for i, fault in enumerate(history.faults):
-        named = lanes.setdefault(fault["fault"] if fault["injected"] or fault["fault"] == STALL else "not injected", [])
+        named = lanes.setdefault(
+            fault["fault"] + ("" if fault["injected"] or fault["fault"] == STALL else " (missed)"), []
+        )
         free = next((lane for lane in named if (history.faults[lane[-1]]["until"] or history.end) <= fault["at"]), None)
         if free is None and len(named) < most:
             named.append([i])
@@ -65,9 +67,8 @@ def draw(history: History, violations: Iterable[dict[str, Any]]) -> str:
         for name, style, parts in rows
         if (drawn := "".join(parts))
     )
-    label = (
-        f"The whole run: {words.plural(len(history.faults), 'fault')}, {words.plural(len(places), 'violation')} listed"
-    )
+    faults = words.plural(len(history.attempted_faults), "fault")
+    label = f"The whole run: {faults} and {words.plural(len(places), 'violation')} listed"
     return (
         f'<div class="strip" role="img" aria-label="{label}">{shown}'
         f"<p><span>0</span><span>{words.length(history, history.end)}</span></p></div>"

@@ -8,7 +8,7 @@ from pathlib import Path
 from report import staleness as ages
 from report import causes, coverage, properties, replay, tables, words
 from report.caveats import caveat_clause
-from report.history import LEVELS, as_text, count
+from report.history import LEVELS, as_sentence, as_text, count
 
 GLYPHS = {"valid": "✓", "invalid": "✕", "unknown": "?"}
 MAX_VIOLATIONS = 500
@@ -103,13 +103,13 @@ def notes(history, results):
     said = []
     if history.stride > 1:
         said.append(f"{history.total:,} operations are too many to draw. The timeline shows one in {history.stride}, plus those in "
-                    f"violations. The tables of ages cover those operations. Counts and verdicts cover all of them.")
+                    f"violations. The tables of read levels and ages cover those operations. Other counts and verdicts cover all of them.")
     lies = ages.lies(history, history.ops["measured"])
     if lies and words.verdict_of(results) == "valid":
         said.append(f"{words.plural(lies, 'read')} measured older here than the certificate claims, although the checkers found no "
                     f"violation. Either the report or a checker is wrong. Colour by measured age to find them.")
     noted, settings = (found[:40] if isinstance(found := results.get(name), list) else [] for name in ("notes", "settings"))
-    said += [f"Checker note: {as_text(note)}." for note in noted if note not in settings][:20]
+    said += [f"Checker note: {as_sentence(note)}." for note in noted if note not in settings][:20]
     if history.problem_count:
         said.append(f"{words.plural(history.problem_count, 'line')} of the history could not be used: "
                     + "; ".join(history.problems) + ("; …" if history.problem_count > len(history.problems) else "") + ".")
@@ -129,7 +129,7 @@ def checked(results):
     """What each checker examined. The verdicts are in the table of properties."""
     number = lambda row, name, unit: f"{count(row[name]):,}{unit}" if count(row.get(name)) is not None else "–"
     rows = "".join(f'<tr><th scope="row">{text(row.get("name", "?"))}</th>'
-                   f'<td>{number(row, "checked", "")}</td><td>{number(row, "took_ms", " ms")}</td><td class="words">{text(row.get("detail") or "")}</td></tr>'
+                   f'<td>{number(row, "checked", "")}</td><td>{number(row, "took_ms", " ms")}</td><td class="words">{html.escape(as_sentence(row.get("detail") or ""))}</td></tr>'
                    for row in causes.objects(results, "checkers"))
     return (f'<section class="staleness" aria-labelledby="checked-title"><h2 id="checked-title">What each checker examined</h2>'
             f'<div class="scroll"><table class="plain"><thead><tr><th scope="col">checker</th><th scope="col">checked</th>'
@@ -143,12 +143,17 @@ def violations_of(results):
     for row in rows if isinstance(rows, list) else ():
         if isinstance(row, dict) and len(safe) < MAX_VIOLATIONS:
             ops = row.get("ops")
-            safe.append({"checker": as_text(row.get("checker", "?")), "sentence": as_text(row.get("sentence", "")),
+            safe.append({"checker": as_text(row.get("checker", "?")), "sentence": as_sentence(row.get("sentence", "")),
                          "ops": [n for n in map(count, ops) if n is not None][:100] if isinstance(ops, list) else [],
-                         "cause": as_text(row.get("cause", "")),
+                         "cause": as_text(row.get("cause", "")), "attempts": _attempts(row),
                          "cycle": [as_text(part) for part in row["cycle"][:100]] if isinstance(row.get("cycle"), list) else [],
                          "at": count(row.get("at")), "key": as_text(row["key"]) if row.get("key") is not None else None})
     return safe
+
+
+def _attempts(violation):
+    return [{"error": as_sentence(one.get("error", "")), **{name: count(one.get(name)) or 0 for name in ("count", "at", "until")}}
+            for one in causes.objects(violation, "attempts")[:100]]
 
 
 def violations(history, results, safe, total):

@@ -4,7 +4,7 @@ from dataclasses import dataclass, replace
 
 from report import causes, coverage
 from report.causes import Json
-from report.history import as_text, count
+from report.history import as_sentence, as_text, count
 
 HOLDS, VIOLATED, UNKNOWN, NOT_CHECKED = "holds", "violated", "unknown", "not checked"
 # After one of these, a log index no longer identifies one state, and the checks that compare indexes prove little.
@@ -91,6 +91,13 @@ LOCAL_READS = Property(
     "Strong-local reads that were local", "local-reads", "reads", "Enough reads were local to test that level"
 )
 OTHERS = (
+    Property("The program's own checks", "program", "runs", "Your program exits with 0"),
+    Property(
+        "The program's history",
+        "program-history",
+        "operations",
+        "The calls that your program recorded pass the checker",
+    ),
     LOCAL_READS,
     Property(
         "Bounded staleness",
@@ -162,6 +169,10 @@ OTHERS = (
         "operations",
         "Errors are rare while one follower's fault is the only one",
     ),
+    Property("Read latency beside a sick follower", "slow-reads", "reads", "A slow read soon asks another node"),
+    Property(
+        "Failover of a stalled leader", "failover", "faults", "Writes resume in time despite a hung file or a wrong MTU"
+    ),
     Property(
         "Eventual reads during partitions",
         "eventual-service",
@@ -219,6 +230,18 @@ OTHERS = (
     ),
     Property(
         "Compaction", "etcd-compaction", "revisions", "Exactly the revisions below the reported floor are unreadable"
+    ),
+    Property(
+        "Events of quiet watches",
+        "etcd-quiet-events",
+        "watches",
+        "A watch that resumes from any revision skips no event",
+    ),
+    Property(
+        "Continuity of quiet watches", "etcd-quiet-ends", "watches", "A watch is cancelled only for a documented reason"
+    ),
+    Property(
+        "Watches at planned stops", "etcd-quiet-stops", "watches", "A stopping node leaves no watch below the floor"
     ),
     Property("Locks and elections of etcd", "etcd-locks", "grants", "Only the first live key of a queue holds it"),
     # The workload neighbours.
@@ -405,7 +428,7 @@ def _judge(one: Property, checked: int, rows: dict[str, Json], found: dict[str, 
             return result(VIOLATED, causes.headline(cause))
     for name in (one.checker, *one.needs):
         if name in rows and not isinstance(rows[name].get("valid"), bool):
-            return result(UNKNOWN, as_text(rows[name].get("detail") or f"the check {name} was inconclusive"))
+            return result(UNKNOWN, as_sentence(rows[name].get("detail") or f"the check {name} was inconclusive"))
     if not checked:
         return result(NOT_CHECKED)
     doubt = next((cause for cause in found if cause in one.doubted_by), None)

@@ -14,7 +14,7 @@ from pathlib import Path
 if not __package__:  # run as a file
     sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
-from report import causes, coverage, external, overview, parts, staleness, tables, words  # pylint: disable=wrong-import-position
+from report import causes, coverage, external, overview, parts, program, staleness, tables, words  # pylint: disable=wrong-import-position
 from report.history import LINK_STATES, MAX_NODES, MAX_OPS, as_text, count, read_history, read_results  # pylint: disable=wrong-import-position
 from report.pack import pack  # pylint: disable=wrong-import-position
 
@@ -23,6 +23,8 @@ PAGE = Path(__file__).resolve().parent / "page"
 SCRIPTS = ("unpack.js", "format.js", "store.js", "theme.js", "canvas.js", "ages.js", "lanes.js", "faults.js", "nodes.js", "charts.js", "proof.js",
            "panel.js", "view.js", "input.js", "selftest.js", "main.js")
 MAX_FAULT_LANES = 60
+# How long a node's sample stands for its state, in us. The nodes of a running cluster are asked less often.
+SAMPLE_LIFE, EXTERNAL_SAMPLE_LIFE = 500_000, 3_000_000
 
 
 def render(history_path, results_path, out_path, max_ops=MAX_OPS):
@@ -31,11 +33,13 @@ def render(history_path, results_path, out_path, max_ops=MAX_OPS):
     results, problem = read_results(results_path) if results_path else ({}, "no checker has run")
     results = coverage.added(results, Path(history_path))
     violations = parts.violations_of(results)
-    history = read_history(history_path, {op for row in violations for op in row["ops"]}, max_ops)
+    involved = {op for row in violations for op in row["ops"]}
+    history = read_history(history_path, involved, max_ops)
     history.ops["measured"] = staleness.measure(history)
     violations = causes.worst_first(violations, history)
     figures = staleness.by_level(history, history.ops["measured"], results)
-    page = _assemble(history, results, violations, figures, problem, files_beside(out_path))
+    drawn = program.with_operations(history, Path(history_path).parent, involved, max_ops)
+    page = _assemble(history, drawn, results, violations, figures, problem, files_beside(out_path))
     partial = Path(f"{out_path}.partial")
     partial.write_text(page, encoding="utf-8", errors="replace")
     os.replace(partial, out_path)
@@ -45,14 +49,14 @@ def render(history_path, results_path, out_path, max_ops=MAX_OPS):
 def files_beside(page):
     """What else there is of the run, as `serve` shows it too."""
     names = {path.name for path in Path(page).resolve().parent.iterdir()}
-    return [name for name in ("history.jsonl", "results.json", *sorted(name for name in names if re.fullmatch(r"node\d+\.log", name)))
+    return [name for name in ("history.jsonl", "results.json", *program.FILES, *sorted(name for name in names if re.fullmatch(r"node\d+\.log", name)))
             if name in names]
 
 
-def _assemble(history, results, violations, figures, problem, files):
+def _assemble(history, drawn, results, violations, figures, problem, files):
     style = (PAGE / "page.css").read_text(encoding="utf-8")
     script = "(() => {\n'use strict';\n" + "".join((PAGE / name).read_text(encoding="utf-8") for name in SCRIPTS) + "})();"
-    layout, packed = pack({"ops": history.ops, "samples": history.samples})
+    layout, packed = pack({"ops": drawn.ops, "samples": history.samples})
     unfolded = words.verdict_of(results) != "valid" or "story" in results
     fields = {
         "TITLE": html.escape(_title(history, results)),
@@ -60,6 +64,7 @@ def _assemble(history, results, violations, figures, problem, files):
         "STYLE": style,
         "VERDICT": parts.verdict(history, results, violations, problem),
         "OVERVIEW": overview.draw(history, violations),
+        "PROGRAM": program.section(history, results),
         "OBSERVED": external.section(history),
         "FACTS": parts.facts(history, files),
         "STORY": parts.story(results),
@@ -67,10 +72,11 @@ def _assemble(history, results, violations, figures, problem, files):
         "PROPERTIES": tables.property_table(results),
         "CHECKED": parts.folded(parts.checked(results), unfolded),
         "VIOLATIONS": parts.violations(history, results, violations, parts.total_violations(results, violations)),
+        "LEVELS": tables.level_table(history),
         "STALENESS": parts.folded(parts.staleness(figures), unfolded),
         "AVAILABILITY": parts.folded(tables.outage_table(history, results), unfolded),
         "MEANINGS": parts.meanings(history),
-        "META": embed(_meta(history, violations, figures, layout)),
+        "META": embed(_meta(drawn, violations, figures, layout)),
         "PACKED": packed,
         "SCRIPT": script,
     }
@@ -95,6 +101,7 @@ def _meta(history, violations, figures, layout):
         "violations": violations,
         "bounds": {level: row["bounds"] for level, row in figures.items()},
         "nodes": min(words.node_lanes(history), MAX_NODES),
+        "sampleLife": EXTERNAL_SAMPLE_LIFE if history.header.get("external") else SAMPLE_LIFE,
         "clients": history.clients,
         "clock": as_text(history.header.get("clock", "us")),
         "stride": history.stride,

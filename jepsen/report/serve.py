@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Serve a directory of test runs, with an index of their verdicts, workloads, dates and files.
 
-A run is a directory with history.jsonl. The server is read-only, listens on 127.0.0.1 and serves only the files of runs.
+A run is a directory with history.jsonl, or with the summary.json of a search. The server is read-only, listens on 127.0.0.1 and serves only the files of runs.
 """
 
 import argparse
@@ -17,16 +17,18 @@ if not __package__:  # run as a file
     sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
 from installation import COMMAND  # pylint: disable=wrong-import-position
-from report import words  # pylint: disable=wrong-import-position
+from report import causes, injected, words  # pylint: disable=wrong-import-position
+from report.caveats import caveat_clause  # pylint: disable=wrong-import-position
 from report.history import as_text, count, read_results  # pylint: disable=wrong-import-position
 from report.parts import GLYPHS, total_violations, violations_of  # pylint: disable=wrong-import-position
 
 DEPTH = 3  # directories below the given one in which runs are looked for
 MAX_RUNS = 2000
+HISTORY, SUMMARY = "history.jsonl", "summary.json"
 MAX_HEADER = 64 << 10
 TYPES = {".html": "text/html; charset=utf-8", ".json": "application/json", ".jsonl": "text/plain; charset=utf-8",
          ".edn": "text/plain; charset=utf-8", ".log": "text/plain; charset=utf-8", ".sh": "text/plain; charset=utf-8",
-         ".txt": "text/plain; charset=utf-8"}  # others are offered for download
+         ".txt": "text/plain; charset=utf-8", ".history": "text/plain; charset=utf-8"}  # others are offered for download
 POLICY = "default-src 'none'; style-src 'unsafe-inline'; img-src data:"
 STYLE = """
 :root { --paper: #fafaf8; --ink: #1b2330; --soft: #5b6675; --line: #e2e5ea; --good: #08785a; --bad: #c2410c; --unsure: #8a6100; --link: #0b6bb0; color-scheme: light dark; }
@@ -40,25 +42,30 @@ li > b { font-size: 16px; } li > div > a:first-child, li > div > span:first-chil
 """
 
 
+def record_of(directory):
+    """The file that makes the directory a run, or None."""
+    return next((directory / name for name in (HISTORY, SUMMARY) if (directory / name).is_file()), None)
+
+
 def find_runs(root):
-    """Directories with a history, newest first."""
+    """Directories of tests and searches, newest first."""
     found, level = [], [Path(root)]
     for _ in range(DEPTH + 1):
         below = []
         for directory in level:
-            if (directory / "history.jsonl").is_file():
+            if record_of(directory):
                 found.append(directory)
             try:
                 below += [entry for entry in directory.iterdir() if entry.is_dir() and not entry.is_symlink()]
             except OSError:
                 continue  # not ours to read
         level = below
-    return sorted(found, key=lambda run: (run / "history.jsonl").stat().st_mtime, reverse=True)[:MAX_RUNS]
+    return sorted(found, key=lambda run: record_of(run).stat().st_mtime, reverse=True)[:MAX_RUNS]
 
 
 def header_of(run):
     try:
-        with open(run / "history.jsonl", "rb") as file:
+        with open(run / HISTORY, "rb") as file:
             header = json.loads(file.readline(MAX_HEADER))
     except (OSError, ValueError, RecursionError):
         return {}
@@ -76,18 +83,35 @@ def index(root):
 
 
 def _row(root, run):
-    header, (results, problem) = header_of(run), read_results(run / "results.json")
-    kind, place = words.verdict_of(results), run.relative_to(root)
+    header, place = header_of(run), run.relative_to(root)
+    page, kind, title, found, limits = _test(run, header) if record_of(run).name == HISTORY else _search(run)
     link = lambda file: urllib.parse.quote("/" + str(place / file))
-    files = "".join(f'<a href="{link(file.name)}">{html.escape(file.name)}</a>' for file in files_of(run) if file.name != "report.html")
-    name = html.escape(words.title_of(header, results))
-    shown = f'<a href="{link("report.html")}">{name}</a>' if (run / "report.html").is_file() else f"<span>{name} (no report)</span>"
+    files = "".join(f'<a href="{link(file.name)}">{html.escape(file.name)}</a>' for file in files_of(run) if file.name != page)
+    name = html.escape(title)
+    shown = f'<a href="{link(page)}">{name}</a>' if (run / page).is_file() else f"<span>{name} (no report)</span>"
     facts = [str(place) if str(place) != "." else run.resolve().name, _date(header, run)]
     facts += [f"{what} {as_text(header[key])}" for what, key in (("seed", "seed"), ("network", "backend")) if header.get(key) is not None]
-    found = _found(results) if kind != "unknown" or not problem else "not checked"
     why = f'<small class="why">{html.escape(found)}</small>' if found else ""
+    why += f'<small class="unknown">{kind.capitalize()}{html.escape(limits)}.</small>' if limits else ""
     return (f'<li><b class="{kind}">{GLYPHS[kind]} {kind}</b><div>{shown}{why}<small>{html.escape(" · ".join(facts))}</small>'
             f"<small>{files}</small></div></li>")
+
+
+def _test(run, header):
+    """Its page, verdict, title, findings and caveats."""
+    results, problem = read_results(run / "results.json")
+    found = "not checked" if problem else _found(results)
+    return "report.html", words.verdict_of(results), words.title_of(header, results), found, caveat_clause(results)
+
+
+def _search(run):
+    """The same of a search."""
+    summary, _ = read_results(run / SUMMARY)
+    kind = verdict if (verdict := as_text(summary.get("verdict"))) in GLYPHS else "unknown"
+    found = summary["causes"] if isinstance(summary.get("causes"), dict) else {}
+    bug = injected.outcome(as_text(summary.get("control", "")), found)
+    title = f"search of {words.plural(count(summary.get('tests')) or 0, 'test')}" + (f". {bug[1]}" if bug else "")
+    return "summary.html", kind, title, "; ".join(map(causes.headline, found)), caveat_clause(summary)
 
 
 def _found(results):
@@ -98,8 +122,9 @@ def _found(results):
 
 
 def _date(header, run):
-    started = count(header.get("started_unix_us"))
-    seconds = started / 1e6 if started is not None and started < 4e15 else (run / "history.jsonl").stat().st_mtime
+    """A simulation's clock always starts on the same day."""
+    started = None if header.get("simulated") else count(header.get("started_unix_us"))
+    seconds = started / 1e6 if started is not None and started < 4e15 else record_of(run).stat().st_mtime
     return f"{datetime.fromtimestamp(seconds, timezone.utc):%Y-%m-%d %H:%M} UTC"
 
 
@@ -112,13 +137,16 @@ def files_of(run):
 
 
 def file_for(root, path):
-    """The file that an address names, or None: it must lie in the directory of a run, whatever the address says."""
+    """The file that an address names, or None: it must lie in the directory of a run, whatever the address says.
+    A search also keeps the logs of a test that ended before it had a history."""
     name = urllib.parse.unquote(path).lstrip("/")
     if "\0" in name:
         return None
     root = Path(root).resolve()
     file = (root / name).resolve()
-    inside = file.is_relative_to(root) and (file.parent / "history.jsonl").is_file()
+    search = file.parent.parent
+    inside = (file.is_relative_to(root) and record_of(file.parent)
+              or search.is_relative_to(root) and file.parent.name.startswith("seed-") and (search / SUMMARY).is_file())
     return file if inside and file.is_file() and not file.name.startswith(".") else None
 
 

@@ -1,11 +1,12 @@
-"""The report's tables of properties, read ages and outages, as HTML with all text escaped."""
+"""The report's tables of properties, read levels, read ages and outages, as HTML with all text escaped."""
 
+from collections import Counter
 from html import escape
 from typing import Iterable
 
-from report import properties, recovery, staleness, words
+from report import observed, properties, recovery, staleness, words
 from report.causes import Json
-from report.history import History
+from report.history import LEVELS, History
 
 MARKS = {
     properties.HOLDS: ("valid", "✓"),
@@ -50,11 +51,40 @@ def property_table(results: Json) -> str:
     )
 
 
+def share(part: int, whole: int) -> str:
+    """Only all is 100%, and only none is 0%."""
+    tenths = 1000 * part // whole
+    return "<0.1%" if part and not tenths else f"{tenths / 10:g}%"
+
+
+def level_table(history: History) -> str:
+    """The share of each read level's operations, and of writes, by outcome."""
+    outcomes: dict[str, Counter[str]] = {level: Counter() for level in (*LEVELS, "writes")}
+    for i, kind in enumerate(history.ops["type"]):
+        if (level := observed.level_of(history, i)) in outcomes:
+            outcomes[level]["ok" if observed.was_served(history, i) else history.tables["type"].texts[kind]] += 1
+    if not any(outcomes[level] for level in LEVELS):
+        return ""
+    rows = [
+        f'<tr><th scope="row"><span class="swatch {level.replace("writes", "write")}"></span> {level}</th>'
+        + _cells(words.number(total), *(share(counts[kind], total) for kind in ("ok", "fail", "info")))
+        + "</tr>"
+        for level, counts in outcomes.items()
+        if (total := counts.total())
+    ]
+    return (
+        '<section id="levels" class="staleness" aria-labelledby="levels-title">'
+        '<h2 id="levels-title">Operations by read level</h2><p class="lead">A node rejects a read when it cannot meet the '
+        "level, which is not a violation. Reads that accept a weaker level are left out.</p>"
+        f'{_table(("level", "operations", "served", "rejected or failed", "unknown outcome"), rows)}</section>'
+    )
+
+
 def age_tables(figures: dict[str, Json]) -> str:
     """Compares the ages of the reads that promised one, and lists the other reads separately."""
 
     def ages(ordered: list[int]) -> str:
-        return _cells(*(words.duration(staleness.quantile(ordered, share)) for share in SHARES))
+        return _cells(*(words.duration(staleness.quantile(ordered, rank)) for rank in SHARES))
 
     compared, apart = [], []
     for level, row in figures.items():
@@ -72,9 +102,7 @@ def age_tables(figures: dict[str, Json]) -> str:
             f'<tr>{name}{_cells(words.number(len(measured)))}{ages(measured)}<td class="words">{APART[why]}</td></tr>'
             for why, measured in row["apart"].items()
         ]
-    promised, measured = (
-        [f"{kind} <br>{share}" for share in ("p50", "p99", "max")] for kind in ("promised", "measured")
-    )
+    promised, measured = ([f"{kind} <br>{rank}" for rank in ("p50", "p99", "max")] for kind in ("promised", "measured"))
     shown = ""
     if compared:
         shown += (

@@ -6,7 +6,7 @@ from pathlib import Path
 
 from installation import COMMAND
 from report import causes, coverage, injected
-from report.history import as_text, count
+from report.history import as_sentence, as_text, count, is_from_harness
 
 VERDICTS = {True: "valid", False: "invalid"}  # anything else: unknown
 
@@ -94,13 +94,13 @@ def paragraph(history, results, problem):
     said += [_what_ran(history), _bug(history), _faults(history), _not_done(history)]
     if history.header.get("clock") == "events":
         said.append("The history has no timestamps, so events are evenly spaced.")
-    if not history.finished and (history.total or history.faults):
+    if is_from_harness(history.header) and not history.finished and (history.total or history.faults):
         said.append("The test did not finish. The report covers the part that was recorded.")
     return " ".join(sentence for sentence in said if sentence)
 
 
 def inconclusive(results):
-    rows = [f"{as_text(row.get('name', '?'))}, {as_text(row.get('detail') or 'no details')}"
+    rows = [f"{as_text(row.get('name', '?'))}, {as_sentence(row.get('detail') or 'no details')}"
             for row in causes.objects(results, "checkers") if not isinstance(row.get("valid"), bool)]
     return f"No violations were found, but some checks were inconclusive: {'; '.join(rows[:3]) or 'no checker gave a reason'}."
 
@@ -129,26 +129,24 @@ def _bug(history):
 def planted(history, results):
     """Of servers with a known bug: (whether something was found, in words); or None."""
     control = history.header.get("control") or ("lock-unfenced" if history.header.get("workload") == "lock-unfenced" else "")
-    if not control or control in injected.HARMLESS:
-        return None
-    control, found = as_text(control), causes.found(results)
-    if not found:
-        return False, f"Not found: the injected bug {control}"
-    if found.keys() & set(injected.EXPECTED.get(control, ())):
-        return True, f"Found: the injected bug {control}"
-    return False, f"The injected bug {control} may not be the cause"
+    return injected.outcome(as_text(control), causes.found(results))
 
 
 def _faults(history):
     if history.header.get("external"):
         return "The faults of a running cluster are unknown, so only safety was judged."
-    kinds = Counter(fault["fault"] for fault in history.faults if fault["injected"])
+    kinds = Counter(fault["fault"] for fault in history.attempted_faults)
     if not kinds:
-        return "" if history.header.get("source") else "No faults were injected."
+        return "No faults were injected." if is_from_harness(history.header) else ""
     named = [name if n == 1 else f"{name} ×{n}" for name, n in kinds.most_common(8)]
     if len(kinds) > 8:
         named.append(f"{len(kinds) - 8} other kinds")
-    return f"The test injected {plural(sum(kinds.values()), 'fault')}: {', '.join(named)}."
+    listed = f"{plural(kinds.total(), 'fault')}: {', '.join(named)}"
+    if not (missed := [fault for fault in history.attempted_faults if not fault["injected"]]):
+        return f"The test injected {listed}."
+    effects = [fault["fault"] + (fault["detail"] and f" ({fault['detail']})") for fault in missed]
+    more = f" and {len(effects) - 3:,} more" if len(effects) > 3 else ""
+    return f"The test attempted {listed}. Of these, {len(missed):,} missed: {', '.join(effects[:3])}{more}."
 
 
 def _broken(results):

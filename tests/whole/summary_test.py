@@ -30,11 +30,11 @@ def read(at, level, index=1, **fields):
     return write(at, f="read", level=level, certificate={"node": 1, "index": index}) | fields
 
 
-def measured(*rows):
+def measured(*rows, results=None):
     with tempfile.TemporaryDirectory() as directory:
         path = Path(directory, "history.jsonl")
         path.write_text("".join(json.dumps(row) + "\n" for row in ({"format": "quorate-history-1"}, *rows)))
-        return service.measure(path)
+        return service.measure(path, results=results)
 
 
 def tried(seed, faults=(), checker=None, detail="wrong"):
@@ -108,6 +108,18 @@ class Service(unittest.TestCase):
             },
         )
 
+    def test_the_stalest_violation_counts_even_if_it_is_unlisted_and_did_not_wait(self):
+        reads = [read(at, "bounded", op=at, max_age_us=1000, node=3, on_unmet="refuse") for at in (2, 5)]
+        rows = write(1, revision=2), *reads, read(9, "eventual", op=9)
+        found = measured(*rows, results={"violations": [{"checker": "bounded", "ops": [2, 1]}]})
+        self.assertEqual(
+            {group.level: tally.violation_us for group, tally in found.items()},
+            {"writes": 0, "bounded": 4 * SECOND, "eventual": 0},
+        )
+        for pinned in (False, True):
+            self.assertIn("✕ 4 s stale", charts.service(summed([], found), pinned))
+        self.assertFalse(any(tally.violation_us for tally in measured(*rows).values()))
+
     def test_the_p99_shows_slow_reads_that_were_served(self):
         def p99(slow):
             reads = [read(1, "eventual", returned=SECOND + (400_000 if i < slow else 1000)) for i in range(200)]
@@ -173,6 +185,19 @@ class Views(unittest.TestCase):
         shown = page.render(summed([tried(1), Trial(Plan("register"), BUG, error="it hung")]))
         self.assertIn("<b>1 of 2</b>tests failed", shown)
         self.assertIn("could not complete a test (1 test)", shown)
+
+    def test_the_verdict_says_when_few_tests_ran(self):
+        for tests in (1, summary.FEW_TESTS):
+            result = summed(map(tried, range(tests)))
+            for shown in views.text(result), page.render(result):
+                self.assertEqual("Valid, but only 1 test finished" in shown, tests == 1)
+            self.assertEqual('<h1 class="valid">Valid</h1>' in shown, tests > 1)
+
+    def test_the_injected_bug_is_named(self):
+        for checker, expected in ((None, "Not found"), ("bounded", "Found")):
+            result = summed([tried(1, checker=checker)]) | {"control": "last-contact"}
+            for shown in views.text(result), page.render(result).split("</header>")[0]:
+                self.assertIn(f"{expected}: the injected bug last-contact.", shown)
 
     def test_a_bar_is_neither_empty_nor_full_in_between(self):
         filled = [views._bar([1] * count + [0] * (20 - count)).count("#") for count in (0, 1, 19, 20)]

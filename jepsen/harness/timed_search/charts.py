@@ -32,24 +32,27 @@ def _scrolling(style: str, head: str, body: str) -> str:
 
 
 def _service_cell(level: str, tally: Tally) -> str:
+    violation = f'<mark class="violation">✕ {duration(tally.violation_us)} stale</mark>' if tally.violation_us else ""
     if not tally.operations:
-        return f'<td data-level="{level}" class="absent">–'
+        return f'<td data-level="{level}" class="{"" if violation else "absent"}">{violation or "–"}'
     percent = 1000 * tally.served // tally.operations / 10  # rounded down, so that 100% means all
     age = tally.worst_staleness_us
     stale = "" if age is None else f"<mark>{duration(age)} stale</mark>" if age else "<small>none stale</small>"
     return (
         f'<td data-level="{level}" class="{"few" if tally.operations < FEW_OPERATIONS else ""}"><b>{percent:g}%</b> '
         f"<small>of {tally.operations:,}</small>{bar(percent / 100)}"
-        f"<small>p99 {duration(tally.p99_us)}</small><br>{stale}"
+        f"<small>p99 {duration(tally.p99_us)}</small><br>{violation or stale}"
     )
 
 
-def _service_row(title: str, rows: list[Json], style: str = "") -> str:
+def _service_row(title: str, rows: list[Json], pinned: bool, style: str = "") -> str:
+    """A violation shows in both tables, because the reader sees only one at a time."""
     tallies: dict[str, Tally] = defaultdict(Tally)
     for row in rows:
-        tallies[row["level"]].add(
-            row["operations"], row["served"], row["worst_staleness_us"], dict(row["latencies_us"])
-        )
+        tally = tallies[row["level"]]
+        tally.add_violation(row["violation_us"])
+        if row["pinned"] == pinned:
+            tally.add(row["operations"], row["served"], row["worst_staleness_us"], dict(row["latencies_us"]))
     cells = "".join(_service_cell(level, tallies[level]) for level in LEVELS)
     return f'<tr class="{style}"><th scope="row" title="{escape(families.description(title))}">{escape(title)}{cells}'
 
@@ -58,21 +61,21 @@ def service(summary: Json, pinned: bool) -> str:
     """Each family's row is the sum of the rows of its faults, which follow it."""
     by_fault: dict[str, list[Json]] = defaultdict(list)
     for row in summary["service"] + summary["sick_follower"]:
-        if row["pinned"] == pinned:
+        if row["pinned"] == pinned or row["violation_us"]:
             by_fault[row["fault"]].append(row)
     style = "service pinned" if pinned else "service unpinned"
     if not by_fault:
         return f'<p class="{style}">The tests recorded no such operations.</p>'
-    body = _service_row("No fault", by_fault.pop(NO_FAULT, []))
-    body += _service_row("One sick follower", by_fault.pop(SICK_FOLLOWER, []))
+    body = _service_row("No fault", by_fault.pop(NO_FAULT, []), pinned)
+    body += _service_row("One sick follower", by_fault.pop(SICK_FOLLOWER, []), pinned)
     last = "".join(
-        _service_row(title, by_fault.pop(name))
+        _service_row(title, by_fault.pop(name), pinned)
         for name, title in ((SEVERAL, "Several at once"), (RECOVERY, "Just after a fault"))
         if name in by_fault
     )
     for family, faults in families.grouped(by_fault).items():
-        body += _service_row(family, [row for fault in faults for row in by_fault[fault]])
-        body += "".join(_service_row(fault, by_fault[fault], "single") for fault in faults)
+        body += _service_row(family, [row for fault in faults for row in by_fault[fault]], pinned)
+        body += "".join(_service_row(fault, by_fault[fault], pinned, "single") for fault in faults)
     head = "".join(f'<th scope="col">{level}<small>{guarantee}</small>' for level, guarantee in LEVELS.items())
     return _scrolling(style, f"<tr><th>{head}", body + last)
 

@@ -27,15 +27,26 @@ def _link(line: Json, text: str) -> str:
     return f'<a href="{escape(Path(line["directory"]).name)}/{file}">{escape(text)}</a>'
 
 
+def _left_out_link(summary: Json) -> str:
+    counts = ", ".join(
+        f"{len(names)} of {len(summary[kind])} {kind}" for kind, names in summary["not_exercised"].items() if names
+    )
+    return f'<p><a href="#left-out">Not exercised</a>: {counts}.</p>' if counts and summary["tests"] else ""
+
+
 def _header(summary: Json) -> str:
-    verdict, example = summary["verdict"], summary["example"]
+    style, example = "unknown" if summary["caveats"] else summary["verdict"], summary["example"]
     violated = escape("; ".join(views.properties_with(VIOLATED, summary)))
-    reasons = "".join(f"<p><b>{escape(reason)}.</b></p>" for reason in views.reasons(summary))
+    reasons = "".join(
+        f"<p><b>{escape(sentence)}</b></p>"
+        for sentence in (*views.bug(summary), *(f"{one}." for one in views.reasons(summary)))
+    )
     notes = "".join(f"<p>{escape(note)}</p>" for note in (views.headline(summary), *summary["notes"]))
     report = _link(example, f"Full report of a valid test ({example['workload']})") if example else ""
     return (
-        f'<header><small>Quorate partition tests</small><h1 class="{verdict}">{verdict.capitalize()}</h1>'
-        f'{reasons}{violated and f"<p>Violated: {violated}.</p>"}{notes}<nav>{report}'
+        f"<header><small>Quorate partition tests</small>"
+        f'<h1 class="{style}">{escape(views.qualified_verdict(summary))}</h1>'
+        f'{reasons}{violated and f"<p>Violated: {violated}.</p>"}{notes}{_left_out_link(summary)}<nav>{report}'
         '<a href="tests.jsonl">Every test’s command</a><a href="summary.json">These figures as JSON</a></nav></header>'
     )
 
@@ -97,7 +108,7 @@ def _unfinished(summary: Json) -> str:
 
 
 def _levels(summary: Json) -> str:
-    only_pinned = all(row["pinned"] for row in summary["service"])
+    only_pinned = all(row["pinned"] for row in summary["service"] if row["operations"])
     lead = (
         "The share of operations that were served before their timeout during each kind of fault, "
         "their 99th percentile of latency, and the <mark>worst measured staleness</mark> of a read."
@@ -112,6 +123,7 @@ def _levels(summary: Json) -> str:
 <input type="checkbox" id="single"><label for="single">Show each fault</label>
 {charts.service(summary, pinned=False)}{charts.service(summary, pinned=True)}
 <p class="note">Staleness is the time since a client first saw a write that the read missed.
+✕ marks the stalest read that violated its level or its certificate, whether it was pinned or not.
 A sick follower is paused, cut off or slowed while no other fault is active. Its operations also count in their fault’s row.
 A pinned operation cannot avoid a node that is down. Some faults stop all nodes.
 Workloads, timeouts and bounds vary between tests, and a waiting client sends fewer operations, so a share is not an uptime.

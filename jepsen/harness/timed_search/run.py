@@ -51,6 +51,7 @@ class TimedSearch:
         self._first_seed, self._pending, self._plan_of, self._fail_fast = seeds[0], iter(seeds), plan_of, fail_fast
         first = plan_of(seeds[0])
         self._notes, self._simulated = [*notes, *([simulation.INEXACT] if first.inexact else [])], first.simulate
+        self._control = first.control
         self._directory: Path = test.new_directory("search", out)
         self._journal = self._directory / "tests.jsonl"
         self._summary, self._failures = Summary(), Failures(self._directory)
@@ -103,6 +104,7 @@ class TimedSearch:
         summary |= {
             "seconds": round(time.monotonic() - self._began, 1),
             "first_seed": self._first_seed,
+            "control": self._control,
             "interrupted": interrupted,
             "running": running,
             "simulated": self._simulated,
@@ -146,7 +148,7 @@ class TimedSearch:
         line = describe(tried) | {"took": round(time.monotonic() - began, 1)}
         if tried.code == INVALID and self._fail_fast:
             self._cancelled.set()
-        served = service.measure(files / "history.jsonl", all_pinned=bool(plan.etcd)) if tried.results else {}
+        served = service.measure(files / "history.jsonl", bool(plan.etcd), tried.results) if tried.results else {}
         try:
             if saved := self._failures.save(tried, files):
                 line["directory"] = str(saved)

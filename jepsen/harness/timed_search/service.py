@@ -10,7 +10,7 @@ from typing import NamedTuple
 
 import nemesis
 from harness.timed_search import families
-from report import observed, recovery, staleness
+from report import causes, observed, recovery, staleness
 from report.causes import Json
 from report.history import History, read_history
 
@@ -19,6 +19,7 @@ SICK_FOLLOWER = "sick follower"  # These operations also count for their fault.
 # The families of faults that impair a node, and leave it running.
 SICKNESSES = ("Partitions", "Bad links", "Pauses", "Storage faults")
 STOP_THEIR_NODE = ("disk-eio", "disk-glitch", "power-loss")  # although they are storage faults
+FRESHNESS_CHECKERS = ("strong", "bounded", "session", "eventual", "certificates")
 LATENCY_STEP = 1.1  # Latencies are rounded up to a power of this, so that those of many tests can be added up.
 
 
@@ -34,6 +35,10 @@ class Tally:
     served: int = 0
     worst_staleness_us: int | None = None
     latencies_us: Counter[int] = field(default_factory=Counter, compare=False)  # of all that returned
+    violation_us: int = 0  # the staleness of the stalest read that was a violation, even if it did not wait
+
+    def add_violation(self, staleness_us: int) -> None:
+        self.violation_us = max(self.violation_us, staleness_us)
 
     def add(self, operations: int, served: int, staleness_us: int | None, latencies_us: Mapping[int, int]) -> None:
         self.operations += operations
@@ -126,17 +131,36 @@ def _outcome(row: Json) -> Json:
     return row if _is_comparable(row) else row | {"on_unmet": "refuse"}
 
 
-def measure(path: Path, all_pinned: bool = False) -> dict[Group, Tally]:
+def _stale_reads(history: History, ages: list[int | None], results: Json) -> dict[int, int]:
+    """The staleness of the reads that were violations, by position. A checker lists only its first violations, so this
+    adds the reads that exceeded the bound of a level whose check failed."""
+    listed = [one for one in causes.objects(results, "violations") if one["checker"] in FRESHNESS_CHECKERS]
+    offenders, failed = {op for one in listed for op in one["ops"][:1]}, {one["checker"] for one in listed}
+
+    def is_violation(i: int, age: int) -> bool:
+        level = observed.level_of(history, i).removesuffix("-local")
+        bound = 0 if level == "strong" else None if history.ops["c_lag"][i] else history.ops["max_age_us"][i]
+        return history.ops["op"][i] in offenders or (level in failed and bound is not None and age > bound)
+
+    return {i: age for i, age in enumerate(ages if listed else ()) if age and is_violation(i, age)}
+
+
+def measure(path: Path, all_pinned: bool = False, results: Json | None = None) -> dict[Group, Tally]:
     """Leaves out the operations that did not wait. `all_pinned` is for clients that never retry a call at another node."""
     history = read_history(path, rewrite=_outcome)
     ops, timeline = history.ops, _Timeline(history)
     tallies: dict[Group, Tally] = defaultdict(Tally)
-    for i, age in enumerate(staleness.measure(history)):
-        if (level := observed.level_of(history, i)) and observed.waited(history, i):
+    ages = staleness.measure(history)
+    stale = _stale_reads(history, ages, results or {})
+    for i, age in enumerate(ages):
+        waited = observed.waited(history, i)
+        if (level := observed.level_of(history, i)) and (waited or i in stale):
             invoked, returned = ops["invoked"][i], ops["returned"][i]
             fault = timeline.fault_of(invoked, returned)
             latency = {} if returned is None else {_rounded(returned - invoked): 1}
             for name in (fault, SICK_FOLLOWER) if timeline.has_sick_follower(fault, invoked, returned) else (fault,):
-                group = Group(name, level, all_pinned or bool(ops["node"][i]))
-                tallies[group].add(1, observed.was_served(history, i), age, latency)
+                tally = tallies[Group(name, level, all_pinned or bool(ops["node"][i]))]
+                tally.add_violation(stale.get(i, 0))
+                if waited:
+                    tally.add(1, observed.was_served(history, i), age, latency)
     return dict(tallies)

@@ -16,6 +16,7 @@ from harness.timed_search.service import Group, NO_FAULT, SICK_FOLLOWER, Tally
 from installation import COMMAND
 from report import causes, coverage, properties
 from report.properties import HOLDS, NOT_CHECKED, VIOLATED
+from report.words import plural
 
 Json = dict[str, Any]
 
@@ -24,6 +25,7 @@ IDLE_ROWS = ("faults", "operations")
 MAX_IDLE_SHARE = (
     0.1  # of the valid tests. Random faults leave a few tests idle, which is no reason to doubt the others.
 )
+FEW_TESTS = 20  # Fewer tests leave out most workloads and faults, so the verdict names their number.
 OUTSIDE_GUARANTEES = ("boot-slow",)
 # An unfinished test is overdue after so many real seconds, and so many times the median of its workload's finished tests.
 OVERDUE_SECONDS, OVERDUE_FACTOR = 45, 3
@@ -86,6 +88,7 @@ class Summary:
         self._failures: list[Json] = []
         self._causes: Counter[str] = Counter()  # tests by their most specific cause
         self._crashes: Counter[str] = Counter()
+        self._caveats: Counter[str] = Counter()  # tests by the caveats of their checkers
         self._simulated, self._idle = 0.0, 0
         self._durations: dict[str, list[float]] = {}  # by workload
         self._unfinished: list[Json] = []
@@ -98,6 +101,7 @@ class Summary:
     def add_service(self, tallies: dict[Group, Tally]) -> None:
         for group, tally in tallies.items():
             self._service[group].add(tally.operations, tally.served, tally.worst_staleness_us, tally.latencies_us)
+            self._service[group].add_violation(tally.violation_us)
 
     def add_unfinished(self, plan: Plan, took: float) -> None:
         """Records a test that the end of the search has cancelled."""
@@ -124,6 +128,7 @@ class Summary:
         if not tried.results:
             return
         self._causes.update(list(causes.found(tried.results))[:1])
+        self._caveats.update(set(tried.results.get("caveats", ())))
         self._workloads[tried.plan.workload] += 1
         self._durations.setdefault(tried.plan.workload, []).append(line.get("took", 0))
         faults = coverage.counted(tried.results, "faults") or {}
@@ -143,6 +148,15 @@ class Summary:
         verdicts = self._verdicts - Counter({UNKNOWN: excused})
         return next((code for code in (INVALID, BUG, UNKNOWN, VALID) if verdicts[code]), UNKNOWN)
 
+    def _limits(self) -> list[str]:
+        """Clauses that continue "valid, but"."""
+        tests, hung = self._verdicts.total(), sum(one["overdue"] for one in self._unfinished)
+        return [
+            *([f"only {plural(tests, 'test')} finished"] if 0 < tests < FEW_TESTS else []),
+            *([f"{plural(hung, 'unfinished test')} may have hung"] if hung else []),
+            *(f"{caveat} in {plural(count, 'test')}" for caveat, count in sorted(self._caveats.items())),
+        ]
+
     def to_json(self) -> Json:
         counts = {
             "situations": {name: self._situations[name] for name in situations.CATALOGUE},
@@ -153,6 +167,7 @@ class Summary:
         service = [group._asdict() | tally.to_json() for group, tally in sorted(self._service.items())]
         return {
             "verdict": search.WORDS[self.code].lower(),
+            "caveats": self._limits() if self.code == VALID else [],
             "tests": sum(self._verdicts.values()),
             "verdicts": {word.lower(): self._verdicts[code] for code, word in search.WORDS.items()},
             "simulated_seconds": round(self._simulated, 1),

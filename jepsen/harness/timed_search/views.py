@@ -8,7 +8,8 @@ from collections.abc import Collection
 import situations
 from harness import workloads
 from harness.timed_search.summary import Json
-from report import causes
+from report import causes, injected
+from report.caveats import caveat_clause
 from report.properties import HOLDS, NOT_CHECKED, UNKNOWN, VIOLATED
 from report.words import plural
 
@@ -71,6 +72,16 @@ def headline(summary: Json) -> str:
     )
     ending = f" The search {state}." if summary["interrupted"] else ""
     return f"{_tests(summary)} {work} in {summary['seconds']:,.0f} s.{ending}"
+
+
+def bug(summary: Json) -> list[str]:
+    """A sentence on the injected bug, if the search had one."""
+    outcome = injected.outcome(summary.get("control", ""), summary["causes"])
+    return [f"{outcome[1]}."] if outcome else []
+
+
+def qualified_verdict(summary: Json) -> str:
+    return f"{summary['verdict'].capitalize()}{caveat_clause(summary)}"
 
 
 def overdue(summary: Json) -> list[tuple[str, str]]:
@@ -162,4 +173,5 @@ def text(summary: Json) -> str:
     if (further := failure_count(summary) - PRINTED_FAILURES) > 0:
         lines.append(f"See the page or tests.jsonl for {plural(further, 'more failure')}.")
     lines += [f"UNFINISHED: {warning}\n  {command}" for warning, command in overdue(summary)]
-    return "\n".join([*lines, *summary["notes"], headline(summary)])
+    lines += [*summary["notes"], *bug(summary), headline(summary)]
+    return "\n".join([*lines, f"{qualified_verdict(summary)}."] if summary["caveats"] else lines)

@@ -118,7 +118,7 @@ const HEADINGS = {
   faults: ['Faults', 'one lane per kind · thin: not yet fully in effect'],
   violations: ['Violations', 'click one to see its proof'],
   links: ['Links', 'thick bar: cut · thin bar: impaired'],
-  nodes: ['Nodes', 'box: leader · dotted box: candidate · line: follower'],
+  nodes: ['Nodes', 'box: leader · dotted box: candidate · line: follower · filled: down · hatched: paused or unreachable'],
   ages: ['Read staleness', 'solid: measured · pale: promised · ring: no promise · dashed line: bound'],
   lanes: ['Clients', 'one line per client · writes are taller than reads'],
   latency: ['Latency', 'one point per operation · bold line: p50 · thin line: p99'],

@@ -26,7 +26,16 @@ function followLink(app, event) {
 function goToViolation(app, number) {
   showProof(app, number);
   pin(app, app.pinned);
+  scrollToOperations(app, app.proof?.rows ?? []);
+}
+
+const LABEL_ROOM = 50; // px below an operation
+
+// Scrolls to the timeline, and further down if the operations would be below the window.
+function scrollToOperations(app, rows) {
   byId('timeline').scrollIntoView({ block: 'start' });
+  const bottom = Math.max(0, ...rows.map((i) => boxOf(app, i)).map(({ y, height }) => y + height));
+  scrollBy(0, Math.max(0, byId('tracks').getBoundingClientRect().top + bottom + LABEL_ROOM - innerHeight));
 }
 
 function goToOperation(app, number) {
@@ -34,7 +43,7 @@ function goToOperation(app, number) {
   if (row === undefined) return;
   if (!app.store.mask[row]) { for (const id of FILTERS) byId(id).value = ''; filter(app); }
   goTo(app, row);
-  byId('timeline').scrollIntoView({ block: 'start' });
+  scrollToOperations(app, [row]);
 }
 
 function clickAt(app, x, y) {

@@ -57,10 +57,10 @@ function drawNodes(app, context) {
 function drawStretch(app, context, { at, until, role, term }, y, tall) {
   const { view, theme } = app, x = view.x(at), width = Math.max(1, view.x(until) - x);
   if (x + width < GUTTER || x > view.width) return;
-  const silent = role === 'paused' || role === 'unreachable';
-  const candidate = role === 'candidate' || role === 'pre-candidate', boxed = candidate || role === 'leader', stopped = role === 'down' || silent;
-  context.fillStyle = role === 'down' ? theme.fault : theme.ink;
-  if (role === 'down') context.fillRect(x, y, Math.max(width - 1, 1), tall);
+  const stopped = STOPPED.includes(role), silent = SILENT.includes(role);
+  const candidate = role === 'candidate' || role === 'pre-candidate', boxed = candidate || role === 'leader';
+  context.fillStyle = stopped ? theme.fault : theme.ink;
+  if (stopped) context.fillRect(x, y, Math.max(width - 1, 1), tall);
   else if (silent) hatch(context, x, y, width, tall, theme.fault, 4);
   else if (role === 'follower' || role === 'learner') context.fillRect(x, y + tall - 2, Math.max(width - 2, 1), 1);
   if (boxed) {
@@ -78,7 +78,7 @@ function drawStretch(app, context, { at, until, role, term }, y, tall) {
     context.fillStyle = theme.paper;
     context.fillRect(from - 2, y + 3, context.measureText(shown).width + 4, tall - 6);
   }
-  label(context, shown, from, y + tall / 2, { weight, size: 11, colour: role === 'down' ? theme.onFault : boxed || stopped ? theme.ink : theme.soft }, app);
+  label(context, shown, from, y + tall / 2, { weight, size: 11, colour: stopped ? theme.onFault : boxed || silent ? theme.ink : theme.soft }, app);
 }
 
 const BEHIND_ROW = 24; // px

@@ -130,9 +130,17 @@ function membersOf(app, time) {
   return el('table', { 'aria-label': 'Nodes' }, ...rows);
 }
 
+// The calls of the proof of service are not operations of the history.
+function showAttempts(attempts) {
+  const rows = attempts.flatMap(({ error, count, at, until }) => [
+    el('small', { text: count === 1 ? `1 attempt at ${moment(at)}` : `${grouped(count)} attempts from ${moment(at)} to ${moment(until)}` }), el('p', { text: error })]);
+  byId('attempts').replaceChildren(...(rows.length ? [el('h3', { text: 'Failed attempts' }), ...rows] : []));
+}
+
 // As its row is called. After an unknown outcome a client goes on under a new number.
 function clientOf(app, i) {
   const row = app.meta.clients[app.store.column('lane')[i]], own = app.store.column('client')[i];
+  if (typeof row === 'string') return row; // of the user's own program
   return `client ${row}${own === row ? '' : `, as ${own}`}`;
 }
 

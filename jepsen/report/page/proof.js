@@ -14,15 +14,23 @@ function showProof(app, number) {
   byId('proof').replaceChildren(el('p', {}, ...linked((violation.sentence || violation.checker) + gone)), close);
   byId('proof').hidden = false;
   zoomToProof(app, violation);
+  showAttempts(violation.attempts);
   markViolation(number);
   app.changed();
 }
 
+const SURROUNDINGS = 1e6; // us on each side of a violation without operations
+
 function zoomToProof(app, violation) {
   const { rows } = app.proof, { store, view } = app;
-  if (!rows.length && violation.at === null) return;
-  const from = rows.length ? Math.min(...rows.map((i) => store.invoked[i])) : violation.at;
-  const until = rows.length ? Math.max(...rows.map((i) => Math.min(store.ends[i], store.invoked[i] + 10e6))) : violation.at;
+  if (!rows.length) {
+    const at = violation.at ?? store.end;
+    view.show(at - SURROUNDINGS, at + SURROUNDINGS);
+    showMoment(app, at);
+    return;
+  }
+  const from = Math.min(...rows.map((i) => store.invoked[i]));
+  const until = Math.max(...rows.map((i) => Math.min(store.ends[i], store.invoked[i] + 10e6)));
   const margin = Math.max((until - from) * .18, 1500);
   view.show(from - margin, until + margin);
 }
@@ -30,6 +38,7 @@ function zoomToProof(app, violation) {
 function hideProof(app) {
   app.proof = null;
   byId('proof').hidden = true;
+  showAttempts([]);
   markViolation(-1);
   app.changed();
 }

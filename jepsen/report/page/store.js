@@ -5,6 +5,7 @@ const LEVELS = ['strong', 'bounded', 'session', 'eventual', 'strong-local'];
 const LOCAL_KIND = 4, WRITE_KIND = 5, OTHER_KIND = 6; // kinds 0..4 are reads of LEVELS
 const AGE_STEPS = [1, 5_000, 20_000, 100_000, 300_000, 1_000_000]; // us: the ramp's edges
 const ABSENT_ROW = -1;
+const STOPPED = ['down', 'stopping'], SILENT = ['paused', 'unreachable']; // roles of a node
 
 function makeStore(meta, tables) {
   const ops = tables.ops, rows = ops.rows;
@@ -92,28 +93,35 @@ function nearestInLane(store, lane, time, reach) {
 
 // Per node: its samples, and stretches of the same role and term.
 function sampleLists(samples, meta) {
-  const nodes = Array.from({ length: meta.nodes }, () => ({ at: [], applied: [], behind: [], age: [], term: [], role: [], leader: [], stretches: [] }));
+  const nodes = Array.from({ length: meta.nodes }, () => ({ at: [], applied: [], behind: [], age: [], term: [], role: [], stretches: [] }));
   const get = (name, i) => samples[name] ? samples[name][i] : -1;
   let newest = 0;
   for (let i = 0; i < samples.rows; i++) {
     newest = Math.max(newest, get('commit', i));
     const node = nodes[samples.node[i] - 1];
     if (!node) continue;
-    const applied = get('applied', i), at = samples.at[i], role = meta.tables.role[samples.role[i]], term = get('term', i);
-    node.at.push(at);
-    node.applied.push(applied);
-    node.behind.push(applied < 0 ? -1 : Math.max(0, newest - applied));
-    node.age.push(get('age_us', i));
-    node.term.push(term);
-    node.role.push(role);
-    node.leader.push(get('leader', i));
-    const last = node.stretches[node.stretches.length - 1];
-    if (last && last.role === role && last.term === term) { last.until = at; continue; }
-    if (last) last.until = at;
-    node.stretches.push({ at, until: at, role, term });
+    const applied = get('applied', i), at = samples.at[i], behind = applied < 0 ? -1 : Math.max(0, newest - applied);
+    markGap(node, at, meta.sampleLife);
+    addSample(node, { at, role: meta.tables.role[samples.role[i]], term: get('term', i), applied, behind, age: get('age_us', i) });
   }
-  for (const { stretches } of nodes) if (stretches.length) stretches[stretches.length - 1].until = Math.max(stretches[stretches.length - 1].until, meta.end);
+  for (const node of nodes.filter(({ at }) => at.length)) {
+    markGap(node, meta.end, meta.sampleLife);
+    node.stretches.at(-1).until = meta.end;
+  }
   return nodes;
+}
+
+function addSample(node, { at, role, term = -1, applied = -1, behind = -1, age = -1 }) {
+  for (const [name, value] of Object.entries({ at, role, term, applied, behind, age })) node[name].push(value);
+  const last = node.stretches.at(-1);
+  if (last) last.until = at;
+  if (last?.role !== role || last.term !== term) node.stretches.push({ at, until: at, role, term });
+}
+
+// A node that answered counts as healthy only for the life of that sample.
+function markGap(node, next, life) {
+  const expiry = node.at.at(-1) + life;
+  if (expiry < next && !STOPPED.includes(node.role.at(-1)) && !SILENT.includes(node.role.at(-1))) addSample(node, { at: expiry, role: 'no status' });
 }
 
 // Position of a node's last sample at or before a time, or -1.

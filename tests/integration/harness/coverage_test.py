@@ -103,7 +103,7 @@ class Verdicts(CoverageTest):
         )
         self.assert_shown("Requested faults that did not run: bridge, star, lossy.")
         self.assertIn("<title>Valid: register under halves –", self.page)
-        self.assertIn("The test injected 1 fault: halves.", self.page)
+        self.assertIn("The test attempted 2 faults: halves, star. Of these, 1 missed: star.", self.page)
 
     def test_a_run_without_its_faults_is_unknown_unless_it_is_invalid(self):
         self.judge(INVALID, [write(1), write(2), read(1, 100)], faults=["halves"])

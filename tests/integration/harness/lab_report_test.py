@@ -81,7 +81,8 @@ class Reports(unittest.TestCase):
 
         rechecked = [one["ops"] for one in check(history)["violations"]]
         self.assertCountEqual(rechecked, [one["ops"] for one in results["violations"]])
-        self.assertRegex(report, 'id="headline".*, but this report is complete only after 11 s')
+        self.assertRegex(report, 'id="headline".*, but the history is partial, and it is complete only after 11 s')
+        self.assertEqual(check(history)["caveats"], ["the history is partial"])
 
     def test_count_a_node_that_stays_behind_its_earlier_state(self):
         session = ForgedSession()

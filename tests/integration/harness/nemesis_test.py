@@ -18,6 +18,7 @@ from unittest import mock
 import nemesis
 import wire
 from cluster import BIN, ROOT, wait_until
+from harness.recording import Sampler
 from nemesis import REGISTRY, Event, Runner, releases, schedule
 from nemesis.logs import SMALL_LOGS
 from processes import start_of
@@ -70,6 +71,24 @@ class EveryNemesis(unittest.TestCase):
         self.nemesis.stop()
         self.cluster.wait_ready()
         self.assertEqual({kind for *_, kind in self.network.links()}, {"ok"})
+
+    def test_a_stopped_node_is_never_sampled_as_healthy(self):
+        lines, node = [], self.cluster[1]
+        sampler = Sampler(self.cluster, mock.Mock(emit=lines.append))
+
+        def roles(action):
+            lines.clear()
+            action()
+            return [line["role"] for line in lines if line["sample"] == node.id]
+
+        with mock.patch.object(Sampler, "EVERY", 3600), sampler, mock.patch("poller.Poller.status", return_value=None):
+            self.assertEqual(roles(sampler.sample_once), ["unreachable"])
+            self.assertEqual(roles(node.pause) + roles(sampler.sample_once), ["paused", "paused"])
+            self.assertEqual(roles(node.kill) + roles(sampler.sample_once), ["down", "down"])
+            self.assertEqual(roles(node.start) + roles(sampler.sample_once), ["down", "down"])
+            wait_until(node.ready, PATIENCE, "node 1 did not restart")
+            self.assertEqual(roles(node.terminate), ["stopping"])
+            node.start()
 
     def links(self, kind="cut"):
         return {(a, b) for a, b, now in self.network.links() if now == kind}

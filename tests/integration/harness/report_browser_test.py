@@ -10,6 +10,11 @@ import unittest
 from pathlib import Path
 
 import browser
+from harness import VALID
+from harness.plan import Plan
+from harness.simulation.trial import Trial
+from harness.timed_search import page as search_page, summary
+from harness.timed_search.service import Group, Tally
 from report import sample
 from report.render import render
 from web_support import needs_browser
@@ -22,6 +27,15 @@ COLOUR_BLINDNESS = {  # in linear RGB, after Machado, Oliveira and Fernandes
     "deuteranopia": ((.367, .861, -.228), (.280, .673, .047), (-.012, .043, .969)),
     "tritanopia": ((1.256, -.077, -.179), (-.078, .931, .148), (.005, .691, .304))}
 ATTACK = "</script><script>alert(1)</script><img src=x onerror=alert(1)>"
+SECOND = 1_000_000
+SPY_ON_OUTLINES = """(() => { const draw = CanvasRenderingContext2D.prototype.roundRect; window.outlines = [];
+    CanvasRenderingContext2D.prototype.roundRect = function (x, y, width, height, radius) {
+      if (this.canvas.id === 'over' && radius === 4) outlines.push(y); draw.call(this, x, y, width, height, radius); }; })()"""
+
+
+def sampled(node, since, until, role="follower"):
+    """Ten samples a second."""
+    return [{"sample": node, "at": at, "role": role} for at in range(int(since * SECOND), int(until * SECOND) + 1, SECOND // 10)]
 
 
 @needs_browser
@@ -64,6 +78,18 @@ class BrowserTest(unittest.TestCase):
     def pixels(self):
         """A fingerprint of what the timeline shows."""
         return self.page.run("document.getElementById('base').toDataURL().length + document.getElementById('base').toDataURL().slice(-4000)")
+
+    def open_forged(self, lines, results=None):
+        history, found = self.path / "forged.jsonl", self.path / "forged.json"
+        history.write_text("".join(json.dumps(line) + "\n" for line in (HEADER, *lines)))
+        found.write_text(json.dumps(results or {"valid": True}))
+        render(history, found, self.path / "forged.html")
+        self.page.size(1280, 800)
+        self.open(path=self.path / "forged.html")
+
+    def is_in_window(self, selector):
+        _, top, _, height = self.box(selector)
+        return 0 <= top and top + height <= self.page.run("innerHeight")
 
     def over_an_operation(self):
         """Moves the mouse along the lanes until an operation is under it; its place."""
@@ -136,6 +162,56 @@ class Use(BrowserTest):
         self.assertTrue(self.text("#operation h3").startswith(f"#{violation['ops'][1]} write"))
         self.page.run("document.querySelector('#proof button').click()")
         self.assertTrue(self.page.run("document.getElementById('proof').hidden"))
+
+    def test_the_operations_of_a_violation_are_in_a_small_window(self):
+        self.page.size(1280, 800)
+        self.page.run(SPY_ON_OUTLINES)
+        self.page.run("document.querySelector('[data-violation]').click()")
+        self.settle()
+        (_, top, _, height), tracks = self.box(".sticky"), self.box("#tracks")[1]
+        outlines = self.page.run("outlines")
+        self.assertTrue(outlines)
+        self.assertEqual([y for y in outlines if not top + height < tracks + y < 780], [])
+        self.assertTrue(self.is_in_window("#proof") and self.is_in_window("#operation h3"))
+
+    def test_a_violation_without_operations_shows_its_moment_and_attempts(self):
+        error = f"{ATTACK} {'and more ' * 40}the key still exists"
+        violation = {"checker": "service", "sentence": f"Its last error was: {error}", "at": 10 * SECOND, "ops": [],
+                     "attempts": [{"error": error, "count": 148, "at": 10 * SECOND, "until": 40 * SECOND}]}
+        self.open_forged([{"fault": "kill-one", "at": 2 * SECOND, "until": 3 * SECOND}, *sampled(1, 2, 2.9, "down"), *sampled(1, 3, 10)],
+                         {"valid": False, "violations": [violation]})
+        self.assertRegex(self.text("#members"), r"node 1\s+down")
+        self.page.run("document.querySelector('[data-violation]').click()")
+        self.assertRegex(self.text("#panel"), r"(?s)At 10\.0+ s.*node 1\s+follower.*148 attempts from 10\.000 s to 40\.000 s")
+        for selector in ("#headline", "#proof", "#attempts"):
+            self.assertIn(error, self.text(selector))
+        self.assertTrue(self.is_in_window("#attempts"))
+        self.page.key("Escape")
+        self.assertEqual(self.text("#attempts"), "")
+
+    def test_a_node_is_healthy_only_while_it_answers(self):
+        self.open_forged([*sampled(1, 0, 2), *sampled(1, 4, 4.9), *sampled(1, 5, 5.1, "stopping"), *sampled(1, 6, 6.1, "unreachable"),
+                          *sampled(1, 7, 8), {"end": 10 * SECOND}])
+        self.page.run("document.getElementById('timeline').scrollIntoView()")
+        left, top, width, _ = self.box("#tracks")
+        for second, role in ((1, "follower"), (3, "no status"), (4.5, "follower"), (5.8, "stopping"), (6.8, "unreachable"), (9.5, "no status")):
+            self.page.mouse("mouseMoved", left + 84 + (width - 136) * second / 10, top + 30)
+            self.assertRegex(self.text("#members"), rf"node 1\s+{role}", second)
+
+    def test_a_search_leads_to_what_it_left_out_and_to_the_staleness_that_failed(self):
+        total = summary.Summary()
+        total.add(Trial(Plan("register"), VALID, results={"checkers": []}), {})
+        total.add_service({Group("pause-one", "bounded", False): Tally(9, 9, 2170),
+                           Group("pause-one", "bounded", True): Tally(9, 9, 3_310_000, violation_us=3_310_000)})
+        shown = self.path / "summary.html"
+        shown.write_text(search_page.render(total.to_json() | {"seconds": 90, "interrupted": False, "running": False, "notes": []}))
+        self.page.size(1280, 800)
+        self.page.open(shown.as_uri(), ready="document.getElementById('left-out')")
+        self.assertEqual(self.text("h1.unknown"), "Valid, but only 1 test finished")
+        self.assertIn("✕ 3.31 s stale", self.text("#levels"))
+        self.assertTrue(self.is_in_window("header [href='#left-out']"))
+        self.page.run("document.querySelector('header [href=\"#left-out\"]').click()")
+        self.assertTrue(self.is_in_window("#left-out h2"))
 
     def test_the_small_picture_leads_to_the_worst_violation(self):
         self.page.run("document.querySelector('.strip a[href=\"#violation-1\"]').dispatchEvent(new MouseEvent('click', {bubbles: true, cancelable: true}))")

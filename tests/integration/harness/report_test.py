@@ -5,6 +5,7 @@ import contextlib
 import http.client
 import io
 import json
+import os
 import re
 import subprocess
 import sys
@@ -18,7 +19,7 @@ from pathlib import Path
 from unittest import mock
 
 from harness import demos
-from report import sample, serve, staleness, words
+from report import sample, serve, staleness, tables, words
 from report.history import read_history, read_results
 from report.render import render
 
@@ -112,6 +113,23 @@ class Contents(ReportTest):
                        "jepsen/run test -w register --seed 42", "Consistency guarantees"):
             self.assertIn(words_, said)
 
+    def test_claims_nothing_about_the_faults_or_the_end_of_a_history_from_elsewhere(self):
+        said = self.said(self.page([{"format": "quorate-history-1", "workload": "register"}, WRITE, READ], {"valid": True}))
+        self.assertNotRegex(said, "No faults|did not finish|Not exercised")
+
+    def test_has_one_count_of_faults_and_says_what_a_missed_one_did(self):
+        missed = {"fault": "torn-write", "at": 9, "missed": True, "detail": "node 3 was killed outside a write"}
+        page = self.page([HEADER, WRITE, {"fault": "torn-write", "at": 5, "until": 6}, missed, {"fault": "machine-stalled", "at": 7}])
+        self.assertEqual(set(re.findall(r"(\d+) faults?\b", (self.path / "report.html").read_text())), {"2"})
+        self.assertIn("1 missed: torn-write (node 3 was killed outside a write).", self.said(page))
+        self.assertIn("torn-write (missed)", dict(page.meta["faultLanes"]))
+
+    def test_has_the_share_of_each_outcome_by_level(self):
+        rejected = {**READ, "type": "fail", "error": {"code": "STALE"}}
+        said = self.said(self.page([HEADER, WRITE, READ, READ, rejected, {**READ, "type": "info"}, {**READ, "on_unmet": "serve"}]))
+        self.assertIn("bounded 4 50% 25% 25% writes 1 100% 0% 0%", said)
+        self.assertEqual([tables.share(part, 10_000) for part in (0, 1, 9999)], ["0%", "<0.1%", "99.9%"])
+
     def test_says_that_a_bug_was_built_in(self):
         self.assertNotIn("injected bug", self.said(self.page([{**HEADER, "control": ""}, WRITE])))
         self.assertIn("ran with an injected bug: last-contact.", self.said(self.page([{**HEADER, "control": "last-contact"}, WRITE])))
@@ -199,13 +217,13 @@ class Contents(ReportTest):
 
     def test_the_columns_hold_what_the_history_says(self):
         page = self.page([HEADER, READ, WRITE])
-        columns, tables = page.columns(), page.meta["tables"]
+        columns, texts = page.columns(), page.meta["tables"]
         self.assertEqual(columns["op"], [0, 1])  # by the time they began
         self.assertEqual(columns["invoked"], [1000, 500_000])
         self.assertEqual(columns["c_age_us"], [-1, 118_000])
         self.assertEqual(columns["measured"], [-1, 498_000])
-        self.assertEqual([tables["f"][n] for n in columns["f"]], ["write", "read"])
-        self.assertEqual(tables["text"][columns["value"][0]], "v0")
+        self.assertEqual([texts["f"][n] for n in columns["f"]], ["write", "read"])
+        self.assertEqual(texts["text"][columns["value"][0]], "v0")
 
     def test_one_file_that_needs_nothing_else(self):
         self.page([HEADER, WRITE])
@@ -309,6 +327,7 @@ class Damage(ReportTest):
         page = self.page([HEADER, WRITE], raw=b"\n".join(bad) + b"\n")
         self.assertIn(f"{len(bad)} lines of the history could not be used", self.said(page))
         self.assertEqual(page.columns()["op"], [0])
+        self.assertNotIn("`", self.said(page))
 
     def test_fields_of_wrong_types_do_no_harm(self):
         wrong = {"f": [1], "key": {"a": 1}, "value": [1, 2], "result": {"x": [1]}, "level": 7, "node": "three", "max_age_us": -1,
@@ -480,6 +499,23 @@ class Serve(ReportTest):
         self.assertNotIn("img", page.tags)
         for address in re.findall(r'href="(/[^"]*)"', body):
             self.assertEqual(self.get(address)[0], 200, address)
+
+    def test_lists_a_search_and_dates_a_simulation_by_its_files(self):
+        search = self.path / "search"
+        header = {**HEADER, "simulated": True, "started_unix_us": 10**15}
+        for name, text in {"summary.json": json.dumps({"verdict": "valid", "tests": 1, "caveats": ["only 1 test finished"]}),
+                           "summary.html": "", "tests.jsonl": "", "example/history.jsonl": json.dumps(header), "seed-2/harness.log": ""}.items():
+            (search / name).parent.mkdir(parents=True, exist_ok=True)
+            (search / name).write_text(text)
+            os.utime(search / name, (2e9, 2e9))
+            self.assertEqual(self.get(f"/search/{name}")[0], 200, name)
+        body = self.get("/")[1]
+        self.assertIn('<a href="/search/summary.html">search of 1 test</a>', body)
+        for expected in ("Valid, but only 1 test finished.", "search · 2033-05-18", "search/example · 2033-05-18"):
+            self.assertIn(expected, body)
+        for damaged in ("", "[]", '{"verdict": [], "tests": "x", "causes": 3, "control": {}}'):
+            (search / "summary.json").write_text(damaged)
+            self.assertEqual(self.get("/")[0], 200)
 
     def test_serves_nothing_else(self):
         for path in ("/secret", "/../etc/passwd", "/deep/run-1/../../secret", "/deep/run-1/%2e%2e/%2e%2e/secret", "/%00", "/deep", "/deep/run-1/none"):
