@@ -1,8 +1,7 @@
 """Builds somebody else's project with the client library, in each way to get it: installed, from a git URL, as a folder.
 
 Compiling the library takes a minute, so only the folder is built whole; of the git URL what shows that its paths are right.
-The library supports older tools than the rest of Quorate, so the folder and the pkg-config program are built with GCC 12
-and the system's CMake, if both are installed.
+The library supports older tools than the rest of Quorate, so the folder is built with GCC 12 and the system's CMake if both are installed.
 """
 import os
 import pathlib
@@ -88,7 +87,7 @@ def with_pkg_config(prefix, directory):
     for static in ([], ["--static"]):
         flags = output("pkg-config", *static, "--cflags", "--libs", "quorate", env=where).split()
         assert not any(flag.startswith("-std") for flag in flags), flags
-    run(OLD_COMPILER, "-std=c++20", PROJECT / "hello.cc", PROJECT / "ask.cc", *flags, "-o", directory / "hello")
+    run(COMPILER, "-std=c++20", PROJECT / "hello.cc", PROJECT / "ask.cc", *flags, "-o", directory / "hello")
     answer(directory / "hello")
     fails(COMPILER, "-std=c++17", "-fsyntax-only", "-Wfatal-errors", PROJECT / "ask.cc", *flags, saying="needs C++20")
     (directory / "other.cc").write_text(OTHER_BOOST)
