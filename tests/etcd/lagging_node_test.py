@@ -148,6 +148,43 @@ class Reads(LaggingNodeTest):
         self.assertEqual(self.gateway(self.follower).request("/health?serializable=true", method="GET")[0], 200)
 
 
+class Watches(LaggingNodeTest):
+    @classmethod
+    def setUpClass(cls):
+        """Forwarded calls get links of their own, so that the leader's replies overtake its log."""
+        super().setUpClass()
+        cls.cluster.network.carry_client_ports(cls.cluster)
+        for node in cls.cluster:
+            node.terminate()
+            node.start()
+        cls.cluster.wait_ready()
+
+    def compact_and_watch(self, lag_ms):
+        """Watches an unchanged key at the follower, from before a compaction that the leader has acknowledged."""
+        write, stream = self.grpc(self.leader).call, self.grpc(self.follower).stream("Watch")
+        start = write("Put", key="other").header.revision
+        floor = self.grpc(self.follower).call("Put", key="other").header.revision  # Strong reads then go to the leader.
+        stream.send(create_request={"key": "first"})
+        stream.receive()
+        self.cluster.network.slow(self.leader.id, self.follower.id, lag_ms)
+        write("Compact", revision=floor)
+        stream.send(create_request={"key": "unchanged", "start_revision": start})
+        self.assertTrue(stream.receive().created)
+        return stream, floor
+
+    def test_a_compaction_cancels_a_watch_at_a_node_that_has_not_applied_it(self):
+        stream, floor = self.compact_and_watch(2 * LAG_MS)
+        stream.send(progress_request={})
+        self.assertEqual(stream.receive().compact_revision, floor)
+
+    def test_a_node_that_lags_far_still_creates_watches(self):
+        stream, _ = self.compact_and_watch(60_000)
+        written = self.grpc(self.leader).call("Put", key="first").header.revision
+        while not (events := stream.receive().events):
+            pass
+        self.assertEqual([event.kv.mod_revision for event in events], [written])
+
+
 class Tokens(LaggingNodeTest):
     tls = True
 

@@ -50,6 +50,8 @@ struct Node {
   std::string version{kEtcdVersion};                   // the etcd release that the port reports
   int max_txn_operations = kDefaultEtcdTxnOperations;  // in one list of a Txn
   Store* store = nullptr;                              // for snapshots and hashes
+  // The history's floor in this node's own state.
+  std::function<std::uint64_t()> floor = [] { return UINT64_MAX; };
   // The last floor that Compact or a restore has set, or 0 if this node remembers none.
   std::function<std::uint64_t()> requested_floor = [] { return std::uint64_t{0}; };
   // This node has seen no change up to this revision, as after a Raft snapshot.

@@ -16,6 +16,9 @@ namespace {
 constexpr std::chrono::milliseconds kRetryPause{100};
 // After a failure of the local node, the client library chooses the node for this long.
 constexpr std::chrono::seconds kLocalNodePause{10};
+// How long a read of the state waits for the local node to reach the cluster's floor. After a wait
+// in vain, no read waits for kLocalNodePause.
+constexpr std::chrono::seconds kMaxFloorWait{1};
 // How long a rejected request is retried. A cancelled native watch counts against the user's quota
 // until its poll ends, and a rate limit delays a user for about a second.
 constexpr std::chrono::milliseconds kMaxWatchQuotaWait{1'500};
@@ -108,7 +111,25 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
                   read = std::move(read)](const Result<HistoryPage>& history) mutable {
           if (!history) return self->OnStateError(history.error(), std::move(read));
           self->fresh_at_ = std::max(self->fresh_at_, asked_at);
-          self->OnHistory(*history, std::move(read));
+          self->AwaitFloor(*history, std::move(read));
+        });
+  }
+
+  // Another node may have answered. Only the local state shows whether Compact has set that floor,
+  // and only once it has applied the entry that did.
+  void AwaitFloor(const HistoryPage& history, StateRead read) {
+    if (node_.floor() >= history.status.floor || Clock::now() < skip_floor_wait_until_)
+      return OnHistory(history, std::move(read));
+    const auto options = ReadOptions()
+                             .Level(AtLeast(history.position()))
+                             .Node(node_.id)
+                             .Timeout(kMaxFloorWait)
+                             .Cancellation(read.cancellation);
+    user_->client.AsyncReadHistory(
+        options, [self = shared_from_this(), history,
+                  read = std::move(read)](const Result<HistoryPage>& local) mutable {
+          if (!local) self->skip_floor_wait_until_ = Clock::now() + kLocalNodePause;
+          self->OnHistory(history, std::move(read));
         });
   }
 
@@ -271,6 +292,7 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
   const std::shared_ptr<SilentMembers> silent_ = std::make_shared<SilentMembers>();
   Clock::time_point fresh_at_{};
   Clock::time_point avoid_local_until_{};
+  Clock::time_point skip_floor_wait_until_{};
   Clock::time_point served_at_{};  // of the last page
   Permissions permissions_;        // as of the last state
   // They were read when the users and roles had this revision.
