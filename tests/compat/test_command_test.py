@@ -12,6 +12,8 @@ ADDRESS_FLAGS = ("--client-addr", "--http-addr", "--etcd-addr")
 
 
 class TestCommand(ProgramTest):
+    common_flags = ()
+
     def has_fields(self, fields: Iterable[str], names: str) -> None:
         self.assertLessEqual(set(names.split()), set(fields))
 
@@ -38,7 +40,10 @@ class TestCommand(ProgramTest):
         self.has_fields(verdict["failures"][0], "unhandled_error sites")
 
     def test_the_fields_of_an_explanation(self) -> None:
-        failure = self.verdict(FAILED, "quorate get k; [ $? = 3 ]", "--replay", "failed-read:1.0@get:k")["failure"]
+        script, replay = "quorate get k; [ $? = 3 ]", ("--replay", "failed-read:1.0@get:k")
+        self.verdict(INCONCLUSIVE, script, *replay)
+        failure = self.verdict(FAILED, script, "--ci=false", *replay)["failure"]
+        self.assertIn(" --ci=false ", failure["replay"])
         call = failure["calls"][0]
         self.assertEqual((failure["omitted_calls"], call["number"], call["fault"]["fix"]), (0, 1, ""))
         self.has_fields(call["fault"], "effect")

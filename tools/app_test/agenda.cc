@@ -123,7 +123,8 @@ Coverage Agenda::coverage() const {
     }
     UntriedFault untried{fault};
     if (entry.target.is_reuse) untried.after = entry.target.enabling.front();
-    (entry.attempts == 0 ? coverage.not_started : coverage.not_reached).push_back(untried);
+    (entry.attempts < kMaxAttempts ? coverage.not_started : coverage.not_reached)
+        .push_back(untried);
   }
   // Only the calls of a restartable program are candidates for crash/before.
   const bool is_restartable = omitted_.contains(FaultKind::kCrashBefore) ||

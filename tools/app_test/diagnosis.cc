@@ -17,7 +17,7 @@ bool ShrinkTo(const std::vector<Fault>& faults, Runner& runner, const GiveUps& g
       runner.symptoms().Of(trial.end) != runner.symptoms().Of(failure.trial.end)) {
     return false;
   }
-  if (runner.limits().is_ci && give_ups.LooksGivenUp(trial)) return false;
+  if (runner.limits().infers_give_ups && give_ups.LooksGivenUp(trial)) return false;
   failure.faults = trial.run.Faults();
   failure.trial = std::move(trial);
   return true;

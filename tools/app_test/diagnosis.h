@@ -27,7 +27,7 @@ struct Failure {
   bool reproduced = false;
   bool is_unhandled_error = false;
   std::vector<std::string> causes{};  // of all runs that failed alike, such as "slow on put a"
-  bool looks_given_up = false;        // so --ci, which is off, would not report it
+  bool looks_given_up = false;        // so only --ci=false reports it
   std::string trace_file{};           // these two are empty if they could not be saved
   std::string output_file{};
 };

@@ -75,9 +75,11 @@ void GiveUps::Learn(const Trial& trial) {
 // its exit code would hide the failure of a later test.
 Trial GiveUps::Judge(Trial trial) {
   constexpr std::size_t kMaxStops = 4;  // A seed may end dozens of tests, and each costs two runs.
+  if (!runner_.limits().infers_give_ups) return trial;
   const std::vector<bool> errors = ErrorsOf(trial.run);
   if (!trial.failed() || !IsExitOfFailedTest(trial.end) || std::ranges::count(errors, true) == 0)
     return trial;
+  if (runner_.plain_runs().empty()) runner_.RunWith({}, "running without faults");  // for a replay
   const std::vector<Fault> faults = runner_.sites().AimedFaults(trial.run);
   std::vector<Fault> kept;
   RunRecord base;

@@ -2,14 +2,14 @@
 
 namespace quorate::tools::app_test {
 
-Trial Runner::Run(FaultPlan plan, const std::string& purpose) {
-  if (!expects_hangs_) return Execute(std::move(plan), purpose);
+Trial Runner::Run(const FaultPlan& plan, const std::string& purpose) {
+  if (!expects_hangs_) return Execute(plan, purpose);
   // For a few retries with a backoff, even if the program itself takes no time.
   constexpr std::chrono::seconds kMargin{2};
   FaultPlan impatient = plan;
   impatient.patience = std::chrono::ceil<std::chrono::milliseconds>(2 * longest_run_ + kMargin);
-  Trial trial = Execute(std::move(impatient), purpose);
-  if (trial.is_cut_short && trial.run.Faults().empty()) return Execute(std::move(plan), purpose);
+  Trial trial = Execute(impatient, purpose);
+  if (trial.is_cut_short && trial.run.Faults().empty()) return Execute(plan, purpose);
   return trial;
 }
 
@@ -27,8 +27,7 @@ FaultPlan Runner::PlanOf(std::vector<Fault> faults) const {
   return plan;
 }
 
-Trial Runner::Execute(FaultPlan plan, const std::string& purpose) {
-  plan.balances_connections = limits_.is_ci;
+Trial Runner::Execute(const FaultPlan& plan, const std::string& purpose) {
   Trial trial = host_.run(plan, purpose);
   ++runs_;
   sites_.Learn(trial.run);

@@ -32,14 +32,14 @@ inline constexpr int kPausesPerBudget = 6;
 struct SearchLimits {
   std::chrono::milliseconds budget = std::chrono::milliseconds::max();
   std::chrono::milliseconds max_pause = FaultPlan().max_pause;
-  bool is_ci = false;
+  bool infers_give_ups = true;  // Otherwise only the exit code kGaveUp gives up.
 };
 
 class Runner {
  public:
   Runner(SearchHost host, SearchLimits limits) : host_(std::move(host)), limits_(limits) {}
 
-  Trial Run(FaultPlan plan, const std::string& purpose);
+  Trial Run(const FaultPlan& plan, const std::string& purpose);
   Trial RunWith(std::vector<Fault> faults, const std::string& purpose);
   // The run is never cut short.
   Trial RunInFull(std::vector<Fault> faults, const std::string& purpose);
@@ -60,7 +60,7 @@ class Runner {
 
  private:
   FaultPlan PlanOf(std::vector<Fault> faults) const;
-  Trial Execute(FaultPlan plan, const std::string& purpose);
+  Trial Execute(const FaultPlan& plan, const std::string& purpose);
   void KeepPlainRun(const Trial& trial);
 
   const SearchHost host_;

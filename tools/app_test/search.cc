@@ -34,26 +34,22 @@ std::vector<std::string> FreshReadsOf(const RunRecord& run, const testing::inter
 
 }  // namespace
 
-// Seeds find the bugs that need several faults, and reach many sites in few runs. A program that is
-// too large for the budget therefore gets them in the third quarter of the time. Seeds and
-// variations only repeat the mild shapes, so they give way to the quick hard shapes after a fifth
-// of the budget. The variations give way to the slow ones after two fifths. With --ci, the verdict
-// needs the mild shapes of each site, so they come first, and these shares are those of the
-// remaining time.
+// The verdict needs the mild shapes of each site, so they come first, and the later stages share
+// the remaining time. Seeds find the bugs that need several faults, and reach many sites in few
+// runs. Seeds and variations only repeat the mild shapes, so they give way to the quick hard shapes
+// after a fifth of that time. The variations give way to the slow ones after two fifths.
 SearchResult Search::Sweep() {
   constexpr std::uint64_t kSeeds = 20;  // about three for each kind of fault
   AfterPlainRun([this](const RunRecord& plain) {
     const Trial second = runner_.RunWith({}, "running without faults again");
     agenda_.AddSitesOf(plain);
     agenda_.AddSitesOf(second.run);
+    result_.has_unknown_sites =
+        !plain.calls.empty() && plain.calls.back().number > plain.calls.size();
     constexpr auto kEnd = std::chrono::milliseconds::max();
-    std::chrono::milliseconds start{0};
-    if (runner_.limits().is_ci) {
-      CoverSites(Stage::kMild, kEnd);
-      start = std::min(runner_.elapsed(), runner_.limits().budget);
-    }
+    CoverSites(Stage::kMild, kEnd);
+    const auto start = std::min(runner_.elapsed(), runner_.limits().budget);
     const auto budget = runner_.limits().budget - start;
-    CoverSites(Stage::kMild, start + budget / 2);
     FaultCounts seeded;
     std::copy_n(plain.candidates.numbers.begin(), testing::internal::kSeededFaultKinds,
                 seeded.numbers.begin());
@@ -92,10 +88,9 @@ SearchResult Search::TrySeeds(std::uint64_t first, std::uint64_t last) {
 
 SearchResult Search::Replay(const std::vector<Fault>& faults) {
   try {
-    const bool is_ci = runner_.limits().is_ci;
-    if (is_ci) runner_.RunWith({}, "running without faults");
     Trial trial = runner_.RunWith(faults, "replaying");
-    if (is_ci) trial = give_ups_.Judge(std::move(trial));
+    result_.missed_faults = faults.size() - std::min(faults.size(), trial.run.Faults().size());
+    trial = give_ups_.Judge(std::move(trial));
     Count(trial);
     if (trial.failed()) {
       result_.failures.push_back(
@@ -132,10 +127,10 @@ void Search::AfterPlainRun(const std::function<void(const RunRecord&)>& search) 
   result_.is_flaky = true;
 }
 
-// Any stage may reveal a site, and the verdict of --ci needs its mild shapes.
+// Any stage may reveal a site, and the verdict needs its mild shapes.
 Agenda::Entry* Search::NextEntry(Stage stage) {
   Agenda::Entry* const mild = agenda_.Next(Stage::kMild);
-  if (findings_.HasWrongResult() || (runner_.limits().is_ci && mild != nullptr)) return mild;
+  if (findings_.HasWrongResult() || mild != nullptr) return mild;
   return agenda_.Next(stage);
 }
 
@@ -211,6 +206,7 @@ void Search::Count(const Trial& trial) {
   for (const Fault& fault : faults) ++result_.injected[fault.kind];
   if (trial.failed()) return;
   ++(trial.gave_up() ? result_.gave_up : faults.empty() ? result_.without_faults : result_.passed);
+  if (trial.stopped_at) ++result_.stopped;
   if (trial.gave_up() && !faults.empty())
     result_.gave_up_at.push_back(
         trial.stopped_at.value_or(runner_.sites().AimedFaults(trial.run).back()));
@@ -218,9 +214,8 @@ void Search::Count(const Trial& trial) {
 
 bool Search::Judge(Trial trial, std::uint64_t seed) {
   give_ups_.Learn(trial);
-  if (runner_.limits().is_ci) trial = give_ups_.Judge(std::move(trial));
+  trial = give_ups_.Judge(std::move(trial));
   Count(trial);
-  has_stopped_run_ = has_stopped_run_ || trial.stopped_at;
   if (!trial.failed() || trial.run.Faults().empty()) return trial.gave_up();
   findings_.Add(std::move(trial), seed);
   // A test suite may have so many unhandled errors that their confirmation would use up the budget.
@@ -233,14 +228,14 @@ SearchResult Search::Conclude() {
     std::chrono::seconds& longest = result_.long_leases[runner_.sites().PatternOf(key)];
     longest = std::max(longest, time_left);
   }
-  result_.is_ci = runner_.limits().is_ci;
   for (Failure& failure : result_.failures)
-    failure.looks_given_up = !result_.is_ci && give_ups_.LooksGivenUp(failure.trial);
-  const bool is_incomplete = result_.was_interrupted || (result_.is_ci && result_.needed_budget);
+    failure.looks_given_up =
+        !runner_.limits().infers_give_ups && give_ups_.LooksGivenUp(failure.trial);
+  const bool is_incomplete = result_.was_interrupted || result_.needed_budget;
   if (!result_.failures.empty()) {
     const bool has_faults = !result_.failures.front().faults.empty();
     result_.verdict = has_faults ? Verdict::kFailed : Verdict::kFailsWithoutFaults;
-  } else if ((result_.passed > 0 || has_stopped_run_) && !is_incomplete) {
+  } else if (result_.passed > 0 && !is_incomplete) {
     result_.verdict = Verdict::kPassed;
   }
   return std::move(result_);

@@ -19,6 +19,7 @@ struct SearchResult {
   // The runs with faults. A run in which none applied proves nothing.
   std::uint64_t passed = 0;
   std::uint64_t gave_up = 0;
+  std::uint64_t stopped = 0;  // of those that gave up: they ended with the injected error
   std::uint64_t without_faults = 0;
   FaultCounts injected;
   std::vector<Failure> failures;     // A failure without faults is the last one.
@@ -28,11 +29,12 @@ struct SearchResult {
   std::vector<Fault> gave_up_at;  // one for each run that gave up after a fault
   // The sites whose serializable reads always reached a member that had seen every write.
   std::vector<std::string> fresh_reads;
-  // Set if the time ran out before the runs that --ci requires.
+  // Set if the time ran out before each site had its mild shapes, or before the last seed.
   std::optional<std::chrono::minutes> needed_budget;
-  bool is_ci = false;
+  std::size_t missed_faults = 0;  // of a replay, because the program did not make their calls
   bool saw_calls = false;
-  bool is_flaky = false;  // Runs without faults have both passed and failed.
+  bool is_flaky = false;           // Runs without faults have both passed and failed.
+  bool has_unknown_sites = false;  // The record of a run has dropped its early calls.
   bool ran_out_of_time = false;
   bool was_interrupted = false;
 };
@@ -74,7 +76,6 @@ class Search {
   GiveUps give_ups_{runner_};
   Findings findings_{runner_, give_ups_};
   std::map<std::string, std::chrono::seconds> long_leases_;  // by key
-  bool has_stopped_run_ = false;  // --ci has excused the failure of a run of the search
   SearchResult result_;
 };
 

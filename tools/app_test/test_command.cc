@@ -37,7 +37,7 @@ struct TestArguments {
   std::string http_address;
   std::string etcd_address;
   bool is_restartable = false;
-  bool is_ci = false;
+  bool infers_give_ups = true;
 
   std::vector<std::string> ForReplay() const {
     std::vector<std::string> words;
@@ -51,7 +51,7 @@ struct TestArguments {
     add("--http-addr", http_address);
     add("--etcd-addr", etcd_address);
     if (is_restartable) words.emplace_back("--restartable");
-    if (is_ci) words.emplace_back("--ci");
+    if (!infers_give_ups) words.emplace_back("--ci=false");
     words.emplace_back("--");
     words.insert(words.end(), command.begin(), command.end());
     return words;
@@ -154,7 +154,7 @@ bool NamesFamily(const TestArguments& arguments, FaultKind family) {
 SearchLimits ChooseLimits(const TestArguments& arguments) {
   const auto budget = std::chrono::ceil<milliseconds>(
       *ParseDuration(arguments.budget.empty() ? kDefaultBudget : arguments.budget));
-  SearchLimits limits{.is_ci = arguments.is_ci};
+  SearchLimits limits{.infers_give_ups = arguments.infers_give_ups};
   if (arguments.seeds.empty() || !arguments.budget.empty()) limits.budget = budget;
   if (arguments.seeds.empty() || NamesFamily(arguments, FaultKind::kPause)) {
     limits.max_pause = std::max(limits.max_pause, budget / kPausesPerBudget);
@@ -233,9 +233,9 @@ Command AddTest(Syntax app) {
                   app_test::kDefaultBudget + ", or no limit with --seeds)")
       .Duration(std::chrono::seconds(1), kLongest)
       .HiddenWhileEmpty();
-  test.Flag("--ci", arguments->is_ci,
-            "For test suites: a test that ends with an injected error has only given up, each site "
-            "needs its mild shapes, and each etcd address acts as a load balancer")
+  test.Flag("--ci", arguments->infers_give_ups,
+            "Count a run that only ends with an injected error as given up, which is the default. "
+            "With --ci=false, only exit code 75 gives up")
       .NotInConfig();
   test.Flag("--restartable", arguments->is_restartable,
             "Also kill the program after a write, and start it again on the same data")
@@ -284,11 +284,11 @@ Command AddTest(Syntax app) {
       "and exit with 0 if they are right, or with 75 if it gave up after a permitted error.\n"
       "The whole trace and output of each failure are saved under $TMPDIR.\n"
       "Exit codes: 0 passed, 1 failed, 2 the test cannot run, 3 fails even without faults,\n"
-      "4 inconclusive, because no run passed with a fault, or --ci needs a larger budget.\n"
+      "4 inconclusive, because no run passed with a fault, or the search needs a larger --budget.\n"
       "Examples:\n"
       "  quorate test -- ./shop_test\n"
-      "  quorate test --ci --etcd-addr 127.0.0.1:2379 --budget 30m -- go test -count=1 ./...\n"
-      "  quorate test --restartable -- ./controller --once\n"
+      "  quorate test --etcd-addr 127.0.0.1:2379 --budget 30m -- go test -count=1 ./...\n"
+      "  quorate test --ci=false --restartable -- ./controller --once\n"
       "  quorate test --seeds 200 --setup 'quorate import stock.csv' -- python3 test_shop.py\n"
       "  quorate test --faults stale,pause --json -- ./deploy.sh");
   return {.syntax = test, .run = [arguments](const Settings& settings, Interrupt& interrupt) {

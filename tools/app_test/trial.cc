@@ -37,7 +37,7 @@ Trial RunTrial(const TrialOptions& options, const FaultPlan& plan) {
     endpoints->Close();
   };
   const std::unique_ptr<EtcdEndpoints, decltype(close)> closes_before_the_cluster(&etcd, close);
-  etcd.Open(injector, plan.balances_connections);
+  etcd.Open(injector);
   // etcdctl rejects --endpoints while its variable is set.
   programs.emplace(std::map<std::string, std::string>{
       {"QUORATE_ENDPOINTS", cluster->endpoint(1)},

@@ -140,7 +140,9 @@ std::string FormatGiveUps(const SearchResult& result) {
   std::vector<std::string> lines;
   for (const auto& [site, runs] : GiveUpsBySite(result))
     lines.push_back(site + ": " + FormatKinds(runs));
-  return FormatList("Runs that gave up, and checked nothing", lines);
+  const std::string text = FormatList("Runs that gave up, and checked nothing", lines);
+  if (result.stopped == 0) return text;
+  return text + "If the program should handle every error, use --ci=false.\n";
 }
 
 std::string FormatFreshReads(const SearchResult& result) {
@@ -150,13 +152,13 @@ std::string FormatFreshReads(const SearchResult& result) {
   for (const std::string& site : result.fresh_reads) sites.push_back(Escape(site));
   return FormatList("Untested with stale, because the member that answered had seen every write",
                     sites) +
-         (result.is_ci ? "Only a read on another connection than the write can be stale.\n"
-                       : "With --ci, a new connection may reach another member, as behind a load "
-                         "balancer.\n");
+         "Only a read on another connection than the write can be stale.\n";
 }
 
 std::string FormatEarlyEnd(const SearchResult& result) {
   if (result.was_interrupted) return "The search was interrupted.\n";
+  if (result.has_unknown_sites && !result.ran_out_of_time)
+    return "The program made too many calls. Only the sites of the later ones got faults.\n";
   if (!result.ran_out_of_time) return "";
   if (!result.needed_budget) return "The search ran out of time. Raise --budget to finish it.\n";
   const std::string text = result.coverage
@@ -166,16 +168,6 @@ std::string FormatEarlyEnd(const SearchResult& result) {
     return text + "--budget " + FormatDuration(*result.needed_budget) + " should suffice.\n";
   return text + "That may take " + FormatDuration(*result.needed_budget) +
          ": use --budget 1h, with a part of the tests or of the --faults at a time.\n";
-}
-
-std::string FormatEffectOfCi(const SearchResult& result) {
-  if (result.verdict == Verdict::kPassed && result.needed_budget)
-    return "With --ci, this result would be inconclusive.\n";
-  const auto count = std::ranges::count_if(result.failures, &Failure::looks_given_up);
-  if (count == 0) return "";
-  return "In " + Counted(static_cast<std::uint64_t>(count), "failure") +
-         ", the program seems to stop at the injected error. With --ci, such a run has only given "
-         "up.\n";
 }
 
 std::string FormatOmitted(const Coverage& coverage) {
@@ -202,15 +194,20 @@ Json CountsToJson(const FaultCounts& counts) {
   return json;
 }
 
+std::size_t CountUntried(const SearchResult& result) {
+  const std::size_t of_sites =
+      result.coverage ? result.coverage->total() - result.coverage->tried : 0;
+  return of_sites + result.long_leases.size() + result.fresh_reads.size() + result.missed_faults;
+}
+
 std::string FormatCoverage(const SearchResult& result) {
   std::string text;
   if (result.coverage && result.coverage->total() > 0) {
     const Coverage& coverage = *result.coverage;
     text =
         "Coverage: " + std::to_string(coverage.tried - coverage.gave_up) + " of " +
-        Counted(coverage.total() + result.long_leases.size() + result.fresh_reads.size(),
-                "fault shape") +
-        " at " + Counted(coverage.sites, "call site") +
+        Counted(coverage.tried + CountUntried(result), "fault shape") + " at " +
+        Counted(coverage.sites, "call site") +
         (coverage.gave_up == 0
              ? ""
              : ", and " + std::to_string(coverage.gave_up) + " more that gave up") +
@@ -230,14 +227,18 @@ std::string FormatCoverage(const SearchResult& result) {
             std::to_string(kPausesPerBudget) +
             " times their length.\n--faults revoked ends them early instead.\n";
   }
-  return text + FormatFreshReads(result) + FormatGiveUps(result) + FormatEarlyEnd(result) +
-         FormatEffectOfCi(result);
+  return text + FormatFreshReads(result) + FormatGiveUps(result) + FormatEarlyEnd(result);
+}
+
+std::string DescribeGiveUps(const SearchResult& result) {
+  if (result.stopped == 0) return " gave up";
+  return " gave up (" + std::to_string(result.stopped) + " by failing at the injected error)";
 }
 
 std::string FormatCounts(const SearchResult& result) {
   const std::string faults = FormatKinds(ByFamily(result.injected));
   std::string text = Counted(result.passed, "run") + " passed with faults";
-  if (result.gave_up > 0) text += ", " + std::to_string(result.gave_up) + " gave up";
+  if (result.gave_up > 0) text += ", " + std::to_string(result.gave_up) + DescribeGiveUps(result);
   if (result.without_faults > 0)
     text += ", " + std::to_string(result.without_faults) + " had no fault";
   return text + ".\n" + (faults.empty() ? "" : "Faults: " + faults + ".\n");
@@ -317,7 +318,20 @@ Json CoverageToJson(const SearchResult& result) {
 }
 
 bool IsUnfinished(const SearchResult& result) {
-  return result.ran_out_of_time || result.was_interrupted;
+  return result.ran_out_of_time || result.was_interrupted || result.has_unknown_sites;
+}
+
+// What the first line adds to the verdict. Untried faults could not undo a failure.
+std::string FormatCaveats(const SearchResult& result) {
+  std::string text;
+  const std::size_t untried = CountUntried(result);
+  if (!result.failures.empty()) {
+    if (result.gave_up > 0) text = " " + Counted(result.gave_up, "other run") + " gave up.";
+  } else if (untried > 0) {
+    text =
+        " " + Counted(untried, "fault shape") + (untried == 1 ? " was" : " were") + " not tried.";
+  }
+  return IsUnfinished(result) ? text + " The search is unfinished." : text;
 }
 
 std::string FormatResult(const SearchResult& result, const std::vector<std::string>& arguments) {
@@ -337,10 +351,10 @@ std::string FormatResult(const SearchResult& result, const std::vector<std::stri
 
 std::string FormatVerdict(const SearchResult& result, const std::vector<std::string>& arguments) {
   std::string text = FormatResult(result, arguments);
-  if (!IsUnfinished(result)) return text;
+  const std::string caveats = FormatCaveats(result);
+  if (caveats.empty()) return text;
   const std::size_t line_end = text.find('\n');
-  return text.insert(line_end, text[line_end - 1] == '.' ? " The search is unfinished."
-                                                         : ". The search is unfinished.");
+  return text.insert(line_end, text[line_end - 1] == '.' ? caveats : "." + caveats);
 }
 
 Json VerdictToJson(const SearchResult& result, const std::vector<std::string>& arguments) {

@@ -88,6 +88,8 @@ enum class ImitatedError : std::uint8_t {
 struct PastState {
   std::uint64_t index = 0;
   std::optional<std::chrono::microseconds> age;
+  // From 1 if the endpoint has served a newer state, so that a node of its own must answer.
+  std::uint64_t other_node = 0;
 };
 
 // A relay imitates a follower of each node under this ID, plus that of the node.

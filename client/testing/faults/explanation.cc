@@ -67,7 +67,7 @@ std::string EffectOfHardShape(FaultKind kind, const CallRecord& call, const std:
   switch (kind) {
     case kStaleBack:
       return name +
-             " read an older state than another endpoint had served, as did later weak reads" +
+             " read an older state than an earlier read had returned, as did later weak reads" +
              for_long + " where they could.";
     case kStaleLong:
       return "From " + name + " on, weak reads returned the oldest permitted state" + for_long +

@@ -143,9 +143,7 @@ class FaultPlan {
 
   // A lease with more time left gets no pause. The default keeps seeded runs quick.
   std::chrono::milliseconds max_pause{3000};
-  // Only `quorate test` uses these two. Each etcd connection may reach another member, and the run
-  // may be ended as hung before its timeout.
-  bool balances_connections = false;
+  // `quorate test` ends the run as hung after this time, which is shorter than its timeout.
   std::optional<std::chrono::milliseconds> patience;
   // An injected bug: strong reads are stale too, which our checkers must notice.
   bool treats_strong_reads_as_weak = false;

@@ -85,7 +85,7 @@ class Injector {
   // If it returns a state, the relay must read as of that.
   std::optional<PastState> BeginRead(const ReadCall& read, int endpoint, ActiveCall& call);
   void SetResult(const ActiveCall& call, Answer answer);
-  // No later weak read at this endpoint is older than `index`.
+  // Later weak reads at this endpoint are older than `index` only as Staleness allows.
   void OnServed(int endpoint, std::uint64_t index) { staleness_.RaiseFloor(endpoint, index); }
   bool treats_strong_reads_as_weak() const;
 

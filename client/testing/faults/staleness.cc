@@ -7,6 +7,15 @@
 #include "client/common/signals.h"
 
 namespace quorate::testing::internal {
+namespace {
+
+// The oldest index that a read may return at an endpoint which has served `served`.
+std::uint64_t FloorAt(Port port, std::uint64_t served) {
+  constexpr std::uint64_t kMaxLag = 100;  // bounds the changes that each read has to list
+  return port == Port::kHttp ? served - std::min(served, kMaxLag) : served;
+}
+
+}  // namespace
 
 Staleness::~Staleness() {
   {
@@ -113,16 +122,24 @@ std::optional<PastState> Staleness::StateFor(const ReadCall& read, int endpoint,
   const std::uint64_t newest = now->certificate.applied_index;
   InsertAnchor(received, newest);
   Token oldest = now->position();
-  oldest.index = std::max({common_floor_, floors_[endpoint], read.min_index, now->status.floor,
-                           read.max_age ? OldestSince(received - *read.max_age) : 0});
-  const auto states = oldest.index <= newest ? ListStates(read, oldest, newest) : std::nullopt;
+  std::uint64_t& served = floors_[endpoint];
+  oldest.index =
+      std::max({common_floor_, FloorAt(read.text.port, served), read.min_index, now->status.floor,
+                read.max_age ? OldestSince(received - *read.max_age) : 0});
+  if (std::max(oldest.index, served) > newest) return std::nullopt;
+  const auto states = ListStates(read, oldest, newest);
   if (!states) return std::nullopt;
   std::optional<std::uint32_t> variant =
       states->size() > 1 ? choose(newest_read_ >= states->back()) : std::nullopt;
   if (variant == Fault::kPreviousVersion) variant = static_cast<std::uint32_t>(states->size() - 2);
-  PastState state{.index = variant ? (*states)[*variant % (states->size() - 1)] : states->back(),
-                  .age = std::nullopt};
-  floors_[endpoint] = state.index;
+  const std::size_t last = states->size() - 1;
+  const std::size_t chosen = variant ? *variant % last : last;
+  PastState state{.index = (*states)[chosen], .age = std::nullopt};
+  if (chosen < last && (*states)[chosen + 1] <= served) {
+    state.other_node = ++other_nodes_;
+  } else {
+    served = state.index = std::max(state.index, served);
+  }
   newest_read_ = std::max(newest_read_, state.index);
   if (const auto later = anchors_.upper_bound(state.index); later != anchors_.begin()) {
     const Clock::duration age = received - std::min(received, std::prev(later)->second);

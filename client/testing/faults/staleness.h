@@ -1,5 +1,6 @@
-// The states that a weak read may return: those that its bound and its token allow, and that are no
-// older than what its endpoint has served before.
+// The states that a weak read may return: those that its bound and its token allow. They are no
+// older than what its endpoint has served before, except at the HTTP port, which may pass any read
+// to another node.
 #pragma once
 
 #include <condition_variable>
@@ -39,7 +40,7 @@ class Staleness {
   // If the keys have older versions that are allowed, `choose` may return a number that selects one
   // of them. Otherwise the result is the oldest state that has the current versions, which leaves
   // the most room for later reads. Without a result, the node itself must serve the read.
-  // `would_go_back` says that a weak read at another endpoint has included the current versions.
+  // `would_go_back` says that an earlier weak read has included the current versions.
   using Choose = std::function<std::optional<std::uint32_t>(bool would_go_back)>;
   std::optional<PastState> StateFor(const ReadCall& read, int endpoint, const Choose& choose);
 
@@ -58,6 +59,7 @@ class Staleness {
   std::map<int, std::uint64_t> floors_;
   std::uint64_t common_floor_ = 1;
   std::uint64_t newest_read_ = 0;
+  std::uint64_t other_nodes_ = 0;
   std::set<Clock::time_point> open_writes_;
   bool stopped_ = false;
   std::condition_variable changed_;

@@ -262,8 +262,9 @@ WriteOutcome DescribeOutcome(const HttpResponse& response) {
 void ImitateFollower(const PastState& state, HttpMessage& response, int follower) {
   const auto node = ParseNumber<std::uint64_t>(response.Header("Quorate-Node"));
   if (!node) return;
-  response.SetHeader("Quorate-Node", std::to_string(*node + kImitatedNodeOffset +
-                                                    static_cast<std::uint64_t>(follower)));
+  const std::uint64_t offset = kImitatedNodeOffset * (1 + state.other_node);
+  response.SetHeader("Quorate-Node",
+                     std::to_string(*node + offset + static_cast<std::uint64_t>(follower)));
   response.SetHeader("Quorate-Basis", state.age ? "anchor" : "none");
   response.SetHeader("Quorate-Fresh-Index", "");
   response.SetHeader("Quorate-Age-Ms", "");

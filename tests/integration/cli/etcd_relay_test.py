@@ -18,6 +18,7 @@ class EtcdRelay(unittest.TestCase):
             command = [
                 BIN / "quorate",
                 "test",
+                "--ci=false",
                 "--faults",
                 faults,
                 *flags,

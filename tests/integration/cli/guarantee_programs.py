@@ -12,6 +12,7 @@ from etcd_client import GrpcClient, GrpcError
 HTTP = os.environ["QUORATE_HTTP_ENDPOINTS"].split(",")
 ETCD = [("127.0.0.1", int(address.split(":")[1])) for address in os.environ["ETCDCTL_ENDPOINTS"].split(",")]
 ERRORS = (OSError, HTTPException, GrpcError)
+ETCD_CLIENTS: dict[int, GrpcClient] = {}
 
 
 def retry(call, *arguments):
@@ -37,11 +38,12 @@ def http_put(key):
 
 
 def http_list(node, is_weak):
+    """Returns the node that has answered, and the keys."""
     level = "bounded:1ms&on-unmet=serve" if node == 2 else "eventual"
     reply = request(HTTP[node], "GET", f"keys?prefix=k&read={level if is_weak else 'strong'}")
     if reply.status == 503:
         raise OSError(json.load(reply))
-    return {json.loads(line)["key"] for line in reply.read().splitlines()}
+    return reply.headers["Quorate-Node"], {json.loads(line)["key"] for line in reply.read().splitlines()}
 
 
 def etcd_put(key):
@@ -53,15 +55,16 @@ def etcd_put(key):
 
 
 def etcd_list(node, is_weak):
-    return {
-        item.key.decode()
-        for item in GrpcClient(ETCD[node]).call("Range", key="k", range_end="l", serializable=is_weak).kvs
-    }
+    """Returns the connection, which stands for its member, and the keys. A connection is kept until a call fails."""
+    client = ETCD_CLIENTS.pop(node, None) or GrpcClient(ETCD[node])
+    items = client.call("Range", key="k", range_end="l", serializable=is_weak).kvs
+    ETCD_CLIENTS[node] = client
+    return client, {item.key.decode() for item in items}
 
 
 def growing_set(put, list_keys):
-    """Acknowledged writes are present, rejected ones are absent, and no endpoint goes back."""
-    executed, seen = {}, [set(), set(), set()]
+    """Acknowledged writes are present, rejected ones are absent, and no member goes back."""
+    executed, seen = {}, {}
     for keys in (("k1", "k2"), ("k3", "k4")):
         for key in keys:
             try:
@@ -69,10 +72,10 @@ def growing_set(put, list_keys):
             except ERRORS:
                 executed[key] = None
         for node in (0, 1, 2, 0, 1, 2):
-            listed = retry(list_keys, node, True)
-            assert seen[node] <= listed, (node, seen, listed)
-            seen[node] = listed
-    final = retry(list_keys, 0, False)
+            member, listed = retry(list_keys, node, True)
+            assert seen.get(member, set()) <= listed, (member, seen, listed)
+            seen[member] = listed
+    _, final = retry(list_keys, 0, False)
     assert all(outcome in (None, key in final) for key, outcome in executed.items()), (executed, final)
 
 

@@ -37,6 +37,14 @@ class Seeds(ProgramTest):
         )
         self.assertEqual(self.faults_of_failure(script, "--seeds", "20"), ["stale"])
 
+    def test_weak_reads_go_back_on_one_http_connection_unless_they_have_a_token(self) -> None:
+        script = """token=$(quorate put k 1 --json | sed 's/.*"token":"\\([^"]*\\)".*/\\1/')
+                    url="$QUORATE_HTTP/v1/keys/k?read=%s"
+                    [[ $(curl -s -o /dev/null -o /dev/null -w '%%{http_code} ' "$url" "$url") != "200 404 " ]]"""
+        for shape in ("stale", "stale/back"):
+            self.verdict(FAILED, script % "eventual", "--faults", shape, "--shapes", "mild")
+        self.verdict(INCONCLUSIVE, script % "session:$token", "--faults", "stale")
+
     def test_a_holder_that_does_not_fence_its_write(self) -> None:
         self.assertEqual(self.faults_of_failure(UNFENCED % "1s", "--seeds", "20", "--faults", "pause"), ["pause"])
         self.assertEqual(self.faults_of_failure(UNFENCED % "1h", "--seeds", "20", "--faults", "revoked"), ["revoked"])
@@ -99,7 +107,9 @@ class Sites(ProgramTest):
 
     def test_the_budget_leaves_faults_untried(self) -> None:
         script = "for key in {g..z}; do quorate put $key v; done"
-        coverage = self.verdict(PASSED, script, "--faults", "slow", "--shapes", "mild", "--budget", "8s")["coverage"]
+        coverage = self.verdict(INCONCLUSIVE, script, "--faults", "slow", "--shapes", "mild", "--budget", "8s")[
+            "coverage"
+        ]
         self.assertEqual({left["reason"] for left in coverage["left"]}, {"budget"})
         self.assertEqual(coverage["tried"] + len(coverage["left"]), 20)
 

@@ -18,6 +18,7 @@ class Shapes(ProgramTest):
             mild = run(
                 "quorate",
                 "test",
+                *self.common_flags,
                 "--faults",
                 family,
                 "--shapes",

@@ -26,8 +26,11 @@ def faults_of(failure: dict[str, Any]) -> list[str]:
 
 
 class ProgramTest(unittest.TestCase):
+    # Most programs of the tests handle every error, so no failure of theirs may count as giving up.
+    common_flags: tuple[str, ...] = ("--ci=false",)
+
     def verdict(self, code: int, script: str, *flags: str) -> Verdict:
-        done = run("quorate", "test", "--json", *flags, "--", "bash", "-c", script)
+        done = run("quorate", "test", "--json", *self.common_flags, *flags, "--", "bash", "-c", script)
         verdict: Verdict = json.loads(done.stdout)
         failures = [f"{failure['replay']}\n{failure['output']}" for failure in verdict.get("failures", [])]
         self.assertEqual(done.returncode, code, "\n".join([script, *(failures or [done.stdout])]))

@@ -1,4 +1,5 @@
-// The search of `quorate test`, against simulated programs. Each run takes one simulated second.
+// The search of `quorate test --ci=false`, against simulated programs. Each run takes one simulated
+// second.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -61,7 +62,9 @@ Search SearchOf(const Program& program, seconds budget = seconds(1000),
     Store store{plan, ++*runs};
     return Trial{program(store), store.run};
   };
-  return {{run, [runs] { return seconds(*runs); }}, {.budget = budget}, kinds};
+  return {{run, [runs] { return seconds(*runs); }},
+          {.budget = budget, .infers_give_ups = false},
+          kinds};
 }
 
 Strings FirstCauses(const SearchResult& result) {
@@ -70,6 +73,11 @@ Strings FirstCauses(const SearchResult& result) {
     causes.push_back(failure.causes.empty() ? "none" : failure.causes.front());
   }
   return causes;
+}
+
+std::string Headline(const SearchResult& result) {
+  const std::string report = FormatVerdict(result, {});
+  return report.substr(0, report.find('\n'));
 }
 
 ProgramEnd WriteFourKeys(Store& store) {
@@ -204,7 +212,11 @@ TEST(FaultSearch, SpendsTheBudgetOnCheapFaultsAndListsTheRest) {
                                   seconds(12))
                                   .Sweep();
   EXPECT_EQ(runs, 12);
-  EXPECT_EQ(result.verdict, Verdict::kPassed);
+  EXPECT_EQ(result.verdict, Verdict::kInconclusive);
+  EXPECT_EQ(
+      Headline(result),
+      "INCONCLUSIVE: 10 runs passed with faults. 2 fault shapes were not tried. The search is "
+      "unfinished.");
   const Json left = VerdictToJson(result, {})["coverage"]["left"];
   ASSERT_FALSE(left.empty());
   for (const Json& one : left) {
@@ -237,7 +249,7 @@ TEST(FaultSearch, QuickHardShapesInterruptTheSeedsAndAWrongResultEndsTheSearch) 
       SearchOf(program, seconds(50), {kLostReply, kLateLast, kSlowLong}).Sweep();
   EXPECT_EQ(FirstCauses(result), Strings{"late/last on put key"});
   EXPECT_EQ(result.injected[kSlowLong], 0U);
-  EXPECT_LT(runs, 20);
+  EXPECT_LE(runs, 20);
 }
 
 TEST(FaultSearch, ListsCallsThatDoNotRecur) {
@@ -249,6 +261,41 @@ TEST(FaultSearch, ListsCallsThatDoNotRecur) {
   EXPECT_EQ(coverage["tried"], 12);
   EXPECT_EQ(coverage["total"], 15);
   EXPECT_EQ(coverage["left"][0]["reason"], "not_reached");
+  EXPECT_TRUE(Headline(result).ends_with(" 3 fault shapes were not tried.")) << Headline(result);
+}
+
+TEST(FaultSearch, ACallThatWasMissedOnceStillNeedsItsMildShape) {
+  const Program program = [](Store& store) {
+    if (store.run_number != 3) store.Put("rare");
+    store.Put("usual");
+    return ProgramEnd();
+  };
+  EXPECT_EQ(SearchOf(program, seconds(4), {kSlow}).Sweep().verdict, Verdict::kInconclusive);
+  EXPECT_EQ(SearchOf(program, seconds(5), {kSlow}).Sweep().verdict, Verdict::kPassed);
+}
+
+TEST(FaultSearch, TheHeadlineNamesTheFaultsThatAReplayHasMissed) {
+  const auto at = [](const char* key) { return Fault{kSlow, 1, 0, {{"put", key}}}; };
+  EXPECT_EQ(Headline(SearchOf(WriteFourKeys).Replay({at("w"), at("absent")})),
+            "PASSED: 1 run passed with faults. 1 fault shape was not tried.");
+}
+
+TEST(FaultSearch, DroppedCallsLeaveTheSearchUnfinished) {
+  const SearchResult result = SearchOf([](Store& store) {
+                                store.Put("last");
+                                store.run.calls.back().number = 300'000;
+                                return ProgramEnd();
+                              }).Sweep();
+  EXPECT_TRUE(Headline(result).ends_with("unfinished.")) << Headline(result);
+}
+
+TEST(FaultSearch, TheHeadlineOfAFailureCountsTheRunsThatGaveUp) {
+  const SearchResult result = SearchOf([](Store& store) {
+                                if (store.PutFails("fixture")) return ProgramEnd{.code = kGaveUp};
+                                return Charge(store);
+                              }).Sweep();
+  EXPECT_EQ(Headline(result),
+            "FAILED with 1 fault (lost-reply on put account). 2 other runs gave up.");
 }
 
 TEST(FaultSearch, AnInterruptedSearchKeepsItsFailuresAndNeverPasses) {

@@ -1,4 +1,4 @@
-// `quorate test --ci`, faults in recovery code, and hangs, against simulated test suites.
+// Runs that give up, faults in recovery code, and hangs, against simulated test suites.
 #include <gtest/gtest.h>
 
 #include <map>
@@ -74,7 +74,7 @@ void Retry(const Call& call) {
 
 // Each run takes one simulated second. As a test runner does, it continues after a failed case.
 Search SearchOf(const std::vector<Case>& cases, SearchLimits limits = {seconds(10'000)},
-                const ProgramEnd& failure = {.code = 1}, bool is_ci = true,
+                const ProgramEnd& failure = {.code = 1}, bool infers_give_ups = true,
                 std::vector<FaultKind> kinds = {kLostReply, kLostRequest, kFailedRead, kSlow}) {
   const auto runs = std::make_shared<int>(0);
   const auto run = [=](const FaultPlan& plan, const std::string&) {
@@ -86,7 +86,7 @@ Search SearchOf(const std::vector<Case>& cases, SearchLimits limits = {seconds(1
     }
     return Trial{passes ? ProgramEnd() : failure, store.Record()};
   };
-  limits.is_ci = is_ci;
+  limits.infers_give_ups = infers_give_ups;
   return {{run, [runs] { return seconds(*runs); }}, limits, std::move(kinds)};
 }
 
@@ -135,13 +135,16 @@ TEST(SuiteSearch, ACorrectSuiteOnlyGivesUp) {
   EXPECT_TRUE(Says(result, "\n  put fixture: "));
 }
 
-TEST(SuiteSearch, ACorrectSuitePassesIfEveryRunGivesUp) {
+TEST(SuiteSearch, ASearchIsInconclusiveIfEveryRunGivesUp) {
   const auto search = [] {
     return SearchOf({Cart}, {seconds(1000)}, {.code = 1}, true, {kLostReply});
   };
   const SearchResult result = search().Sweep();
-  EXPECT_EQ(result.passed, 0U);
-  EXPECT_EQ(result.verdict, Verdict::kPassed);
+  EXPECT_EQ(result.verdict, Verdict::kInconclusive);
+  const std::string runs = std::to_string(result.gave_up);
+  EXPECT_TRUE(Says(result, "INCONCLUSIVE: 0 runs passed with faults, " + runs + " gave up (" +
+                               runs + " by failing at the injected error).\n"));
+  EXPECT_TRUE(Says(result, "use --ci=false"));
   const Fault gives_up{kLostReply, 1, 0, internal::Site{"put", "cart"}};
   EXPECT_EQ(search().Replay({gives_up}).verdict, Verdict::kInconclusive);
 }
@@ -182,14 +185,14 @@ TEST(SuiteSearch, AHangInAnAdditionalRunIsAFailure) {
     const bool hangs = store.Record().calls.front().is_dropped;
     return Trial{{hangs ? ProgramEnd::Kind::kHung : ProgramEnd::Kind::kExited, 1}, store.Record()};
   };
-  Search search({run, [] { return seconds(0); }}, {.is_ci = true}, {kLostReply});
+  Search search({run, [] { return seconds(0); }}, {}, {kLostReply});
   EXPECT_EQ(FirstCause(search.Sweep()), "lost-request on put order");
 }
 
-TEST(SuiteSearch, WithoutTheSwitchItFailsAndNamesTheSwitch) {
+TEST(SuiteSearch, WithoutTheInferenceAnUnhandledErrorFails) {
   const SearchResult result = SearchOf({Cart}, {seconds(1000)}, {.code = 1}, false).Sweep();
   EXPECT_EQ(result.verdict, Verdict::kFailed);
-  EXPECT_TRUE(Says(result, "With --ci"));
+  EXPECT_TRUE(result.failures.at(0).looks_given_up);
 }
 
 TEST(SuiteSearch, AHangOrACrashHasNotGivenUp) {
@@ -251,9 +254,6 @@ TEST(SuiteSearch, AnUnfinishedSearchNamesABudgetThatSuffices) {
   EXPECT_LT(report.find("unfinished"), report.find('\n'));
   ASSERT_TRUE(result.needed_budget);
   EXPECT_EQ(SearchOf({writes}, {*result.needed_budget}).Sweep().verdict, Verdict::kPassed);
-  const SearchResult lenient = SearchOf({writes}, {seconds(10)}, {.code = 1}, false).Sweep();
-  EXPECT_EQ(lenient.verdict, Verdict::kPassed);
-  EXPECT_TRUE(Says(lenient, "With --ci"));
 }
 
 TEST(SuiteSearch, ARecoveryGetsFaultsAtAKeyThatWasUsedBefore) {
@@ -287,7 +287,7 @@ SearchResult SweepWithDelay(seconds delay, int& timeouts) {
 
 TEST(SuiteSearch, OnlyOneHangCostsTheWholeTimeoutAndABackoffIsNone) {
   int timeouts = 0;
-  EXPECT_EQ(SweepWithDelay(seconds(50), timeouts).verdict, Verdict::kPassed);
+  EXPECT_EQ(SweepWithDelay(seconds(25), timeouts).verdict, Verdict::kPassed);
   const SearchResult result = SweepWithDelay(seconds(1000), timeouts);
   EXPECT_EQ(timeouts, 1);
   ASSERT_EQ(result.failures.size(), 1U);

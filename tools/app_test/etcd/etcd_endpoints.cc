@@ -1,6 +1,5 @@
 #include "tools/app_test/etcd/etcd_endpoints.h"
 
-#include <thread>
 #include <utility>
 
 #include "tools/app_test/etcd/etcd_json_relay.h"
@@ -10,7 +9,6 @@ namespace quorate::tools::app_test {
 namespace {
 
 constexpr int kEtcdEndpoints = 3;
-constexpr int kFirstEtcdEndpoint = 10;  // above the numbers of a test cluster's nodes
 
 }  // namespace
 
@@ -28,9 +26,8 @@ std::string EtcdEndpoints::CommaSeparated() const {
   return addresses;
 }
 
-void EtcdEndpoints::Open(testing::internal::Injector& injector, bool balances) {
+void EtcdEndpoints::Open(testing::internal::Injector& injector) {
   injector_ = &injector;
-  balances_ = balances;
   for (auto& relay : relays_) relay.Open();
 }
 
@@ -38,12 +35,9 @@ void EtcdEndpoints::Close() {
   for (auto& relay : relays_) relay.Close();
 }
 
-// etcdctl uses the endpoint that answers first. The endpoints take turns in being that one, so that
-// successive calls reach different nodes, and a replay reaches the same ones.
 void EtcdEndpoints::Serve(testing::internal::Link& link, int number) {
-  constexpr std::chrono::milliseconds kHeadStart{50};
   constexpr int kStride = 100;  // above all other endpoints. The last digit names the address.
-  const int endpoint = kFirstEtcdEndpoint + number + (balances_ ? kStride * link.number() : 0);
+  const int endpoint = kStride * link.number() + number;
   std::string received;
   if (link.BeginsWithTls(received)) return link.PassThrough(received);
   if (!received.starts_with("PRI")) {
@@ -52,8 +46,7 @@ void EtcdEndpoints::Serve(testing::internal::Link& link, int number) {
       RelayEtcdJson(exchange, *injector_, endpoint);
     });
   }
-  if (calls_ % kEtcdEndpoints != number) std::this_thread::sleep_for(kHeadStart);
-  RelayGrpc(link, std::move(received), *injector_, endpoint, [this] { ++calls_; });
+  RelayGrpc(link, std::move(received), *injector_, endpoint);
 }
 
 }  // namespace quorate::tools::app_test

@@ -1,8 +1,7 @@
-// Three relays before one etcd port, which imitate three nodes. A serializable read includes all
-// that its own node has reported, so a single endpoint can be stale only as a load balancer.
+// Three relays before one etcd port. Each acts as a load balancer: every connection reaches a
+// member of its own, whose serializable reads include only what it has reported on that connection.
 #pragma once
 
-#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <string>
@@ -21,9 +20,8 @@ class EtcdEndpoints {
 
   const std::string& first() const { return relays_.front().address(); }
   std::string CommaSeparated() const;
-  // `injector` must exist until Close(). With `balances`, each connection reaches a node of its
-  // own.
-  void Open(testing::internal::Injector& injector, bool balances);
+  // `injector` must exist until Close().
+  void Open(testing::internal::Injector& injector);
   void Close();
 
  private:
@@ -31,8 +29,6 @@ class EtcdEndpoints {
 
   const testing::internal::ReservedPort target_;
   testing::internal::Injector* injector_ = nullptr;
-  bool balances_ = false;
-  std::atomic<int> calls_ = 0;
   std::deque<testing::internal::Relay> relays_;
 };
 

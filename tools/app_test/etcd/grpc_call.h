@@ -2,7 +2,6 @@
 #pragma once
 
 #include <atomic>
-#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -20,7 +19,6 @@ struct GrpcConnection {
   faults::Injector& injector;
   int endpoint;  // as in Staleness
   std::string client_name;
-  std::function<void()> on_call;  // runs before each read or write
   std::uint16_t source_port;
 };
 

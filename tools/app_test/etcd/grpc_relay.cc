@@ -31,8 +31,7 @@ void RelayCall(const GrpcConnection& connection, const Http2Peer::StreamPtr& cli
 
 class GrpcRelay {
  public:
-  GrpcRelay(faults::Link& link, faults::Socket& node, faults::Injector& injector, int endpoint,
-            const std::function<void()>& on_call)
+  GrpcRelay(faults::Link& link, faults::Socket& node, faults::Injector& injector, int endpoint)
       : link_(link),
         node_(node),
         client_(link.client(), [this](Http2Peer::StreamPtr stream) { Start(std::move(stream)); }),
@@ -42,7 +41,6 @@ class GrpcRelay {
             injector,
             endpoint,
             "etcd " + std::to_string(endpoint % 10 + 1) + "." + std::to_string(link.number()),
-            on_call,
             link.client().PeerPort()} {}
 
   // The node's connection outlives the client's, because a late write still needs it.
@@ -92,10 +90,9 @@ class GrpcRelay {
 
 }  // namespace
 
-void RelayGrpc(faults::Link& link, std::string received, faults::Injector& injector, int endpoint,
-               const std::function<void()>& on_call) {
+void RelayGrpc(faults::Link& link, std::string received, faults::Injector& injector, int endpoint) {
   faults::Socket* const node = link.Dial();
-  if (node != nullptr) GrpcRelay(link, *node, injector, endpoint, on_call).Run(std::move(received));
+  if (node != nullptr) GrpcRelay(link, *node, injector, endpoint).Run(std::move(received));
 }
 
 }  // namespace quorate::tools::app_test

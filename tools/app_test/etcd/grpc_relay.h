@@ -8,7 +8,6 @@
 //   grpc_streams.h   watches and keep-alives
 #pragma once
 
-#include <functional>
 #include <string>
 
 #include "client/testing/faults/injector.h"
@@ -17,9 +16,8 @@
 namespace quorate::tools::app_test {
 
 // Returns when the connection has ended. `received` has its first bytes, and `endpoint` is as in
-// Staleness. `on_call` runs before each read or write of keys.
+// Staleness.
 void RelayGrpc(testing::internal::Link& link, std::string received,
-               testing::internal::Injector& injector, int endpoint,
-               const std::function<void()>& on_call);
+               testing::internal::Injector& injector, int endpoint);
 
 }  // namespace quorate::tools::app_test

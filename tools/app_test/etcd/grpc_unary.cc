@@ -79,7 +79,6 @@ class UnaryRelay {
   }
 
   bool Admit(faults::ActiveCall& active) {
-    call_.connection().on_call();
     if (active.IsHeld()) turn_.End();
     return call_.Admit(active);
   }
