@@ -12,8 +12,9 @@ class _SickFollower(Nemesis):
 
     def choose_follower(self) -> Node:
         leader = self.leader()
-        self.node = self.random.choice([node for node in self.cluster if node is not leader] or [leader])
-        return self.node
+        follower: Node = self.random.choice([node for node in self.cluster if node is not leader] or [leader])
+        self.node = follower
+        return follower
 
 
 class PauseFollower(_SickFollower):
