@@ -14,29 +14,31 @@ from harness.etcd.quiet.watches import Watch, WatchStream
 from harness.etcd.worker import Keys, Worker, Workload
 from harness.thread_driver import Json
 
+BUSY, FILLER = "busy/", "filler/"
 # Each group has two keys, the first of which is also watched alone. A summary shortens keys to 128 bytes.
-GROUPS = [f"{checker.QUIET}{number}/" for number in range(12)]
+GROUPS = [f"{checker.QUIET}{letter}/" for letter in "abcdefghijkl"]
 FIRST_KEYS = [group + "a" * (150 if number % 4 == 3 else 1) for number, group in enumerate(GROUPS)]
 QUIET_KEYS = [*FIRST_KEYS, *(f"{group}b" for group in GROUPS)]
 WEIGHTS = 2 * [1 / (1 + number) for number in range(len(GROUPS))]  # The last keys change about once in half a minute.
 QUIET_RANGES = [KeyRange(name) for name in (*GROUPS, *FIRST_KEYS)]
-# Nodes forget their recent changes in blocks of 64 KiB, which hold only values below 2 KiB.
-FILLER_KEYS, FILLER_PUTS, FILLER_BYTES = 240, 12, 2_000
+# Filler makes the nodes forget their recent changes, which they drop in blocks of 64 KiB. Its many keys make their summaries
+# merge neighbours. It soon moves to another folder, because further changes would hide a wrong merge. A summary keeps 511 gaps,
+# from the root of the key tree down. The other keys branch by digits, so the gaps between the quiet keys are among those.
+FILLER_PUTS, FILLER_BYTES, FILLS_PER_FOLDER, FILLER_FOLDERS, FIRST_FILLS = 64, 400, 4, 100, 8
 # The mean pauses between the actions of one client, in seconds.
 QUIET_PAUSE, FILLER_PAUSE, RESUME_PAUSE, RECONNECT_PAUSE = 0.4, 0.4, 0.2, 0.3
 LASTING_STREAMS = (3, 3, 3, 1, 1)  # the number of watches of each. Those with one use the JSON API
-FEW_EVENTS = 100  # Some watches start among this many of the first events, or of the last.
+FEW_EVENTS = 40  # Some watches start among this many of the first changes of busy keys, or of the last.
 # A node's own changes begin after the index of its last snapshot or recovery. The log only aims the watches.
 BOUNDARY = re.compile(rb"(?:installed a snapshot at index | applied_index=)(\d+)")
 
 
 class QuietWatches(Workload):
     def __init__(self) -> None:
-        self._busy_keys = Keys("busy/", 8, 4)  # Each is written a few times, and is quiet from then on.
-        self._filler_numbers = itertools.cycle(range(FILLER_KEYS))
+        self._busy_keys = Keys(BUSY, 8, 4)  # Each is written a few times, and is quiet from then on.
+        self._fills = itertools.count()
         self._changes: list[Change] = []
-        self._events: list[Event] = []  # of the acknowledged changes
-        self._quiet_events: list[Event] = []
+        self._events: dict[str, list[Event]] = {name: [] for name in (BUSY, FILLER, checker.QUIET)}  # if acknowledged
         self._watches: list[Watch] = []
         self._lasting: dict[int, list[Watch]] = {}  # the current watches of each lasting stream
         self._concluding = threading.Event()
@@ -48,6 +50,8 @@ class QuietWatches(Workload):
         self._plan, self._members = writer.driver.plan, writer.members()
         for key in FIRST_KEYS:
             self._note(writer.write(key))
+        for _ in range(FIRST_FILLS):
+            self._fill(writer)
         writer.repeat(self._change_quiet_key, QUIET_PAUSE)
         new_worker("filler").repeat(self._fill, FILLER_PAUSE)
         new_worker("resumer").repeat(self._resume_from_the_past, RESUME_PAUSE)
@@ -89,12 +93,11 @@ class QuietWatches(Workload):
     def _add(self, change: Change) -> None:
         self._changes.append(change)
         if change.event.revision:
-            self._events.append(change.event)
-            if change.event.key.startswith(checker.QUIET):
-                self._quiet_events.append(change.event)
+            self._events[change.event.key.partition("/")[0] + "/"].append(change.event)
 
     def _fill(self, worker: Worker) -> None:
-        keys = [f"filler/{number}" for number in itertools.islice(self._filler_numbers, FILLER_PUTS)]
+        folder = next(self._fills) // FILLS_PER_FOLDER % FILLER_FOLDERS
+        keys = [f"{FILLER}{folder}/{number}" for number in worker.chance.sample(range(1000), FILLER_PUTS)]
         puts = [{"request_put": {"key": key, "value": b"." * FILLER_BYTES}} for key in keys]
         invoked, reply = worker.driver.now_us(), worker.call(None, "Txn", success=puts)
         revision = reply.header.revision if reply else 0
@@ -125,13 +128,13 @@ class QuietWatches(Workload):
 
     def _resume_from_the_past(self, worker: Worker) -> None:
         """Stands for clients that have been away since any earlier revision."""
-        if not self._quiet_events:
+        if not all(self._events.values()):
             return
-        choose, events = worker.chance.choice, self._events
-        changed = events, events[-FEW_EVENTS:], self._quiet_events, self._near_boundary(worker.node) or events
-        chosen = [choose(candidates) for candidates in changed]
+        choose, busy = worker.chance.choice, self._events[BUSY]
+        candidates = *self._events.values(), busy[-FEW_EVENTS:], self._near_boundary(worker.node)
+        chosen = [choose(events) for events in candidates if events]
         watches = [Watch.starting_after(KeyRange(event.key), event.revision - 1) for event in chosen]
-        for starts in events[:FEW_EVENTS], self._quiet_events:
+        for starts in busy[:FEW_EVENTS], self._events[checker.QUIET]:
             watches.append(Watch.starting_after(choose(QUIET_RANGES), choose(starts).revision))
         self._watches += watches
         worker.move(disconnect=not WatchStream(worker, watches).catch_up())
@@ -140,7 +143,8 @@ class QuietWatches(Workload):
         with open(node.log_path, "rb") as log:
             log.seek(self._log_offsets.get(node.id, 0))
             if found := BOUNDARY.findall(log.read()):
-                index = int(found[-1])
-                self._boundary_events[node.id] = [one for one in self._events if abs(one.revision - index) <= 1]
+                index, events = int(found[-1]), itertools.chain(*self._events.values())
+                one_each = {event.revision: event for event in events if abs(event.revision - index) <= 1}
+                self._boundary_events[node.id] = list(one_each.values())
             self._log_offsets[node.id] = log.tell()
         return self._boundary_events.get(node.id, [])
