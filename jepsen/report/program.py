@@ -8,10 +8,11 @@ from typing import Any
 from report import words
 from report.causes import Json
 from report.evidence import listed
-from report.history import History, TEXT_COLUMNS, as_text, count, read_history
+from report.history import History, MAX_OPS, TEXT_COLUMNS, as_text, count, read_history
 
 OPERATIONS = "program.jsonl"  # beside history.jsonl
 FIRST_NUMBER = 1_000_000_000  # is added to the numbers of its operations, which keeps them apart from the workload's
+NUMBERING = f"operation {FIRST_NUMBER + 12} is line or operation 12 of program.history, and so on"
 FILES = ("program.log", "program.history")
 
 
@@ -55,10 +56,7 @@ def section(history: History, results: Json) -> str:
 def _about_history(program: Json) -> str:
     if "has_exact_times" not in program:
         return ""
-    said = (
-        f"Its operations are in the first lanes of the timeline, where #{FIRST_NUMBER + 12} stands for line or "
-        "operation 12 of its history. A long history is thinned there."
-    )
+    said = f"Its operations, or a sample if they exceed {MAX_OPS:,}, are in the first lanes of the timeline."
     if program["has_exact_times"]:
         return said
     return f"{said} <b>Their times are estimated</b>, because they are neither Unix times nor those of CLOCK_MONOTONIC."

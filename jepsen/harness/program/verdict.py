@@ -10,6 +10,7 @@ from harness import outcome
 from harness.program import history
 from harness.program.output import printable
 from harness.program.run import GRACE, HISTORY, LOG, PATIENCE, PREFIX, Run, describe_exit
+from report.program import NUMBERING
 
 Json = dict[str, Any]
 
@@ -109,6 +110,8 @@ def _check_history(run: Run, found: Findings) -> None:
         return
     found.summary["has_exact_times"] = checked.has_exact_times
     found.notes += [f"in the program's history, {printable(note)}" for note in checked.results["notes"]]
+    if checked.results["violations"]:
+        found.notes.append(NUMBERING)
     row = _history_row(checked.results)
     if run.code != 0:
         row["caveats"].append("the program's history may lack its last operations")

@@ -268,9 +268,9 @@ class WithCluster(InDirectory):
 
     def test_a_failing_program_with_tls_an_own_nemesis_and_a_replay(self):
         self.write("mine.py", NEMESES)
-        self.write("my program", 'quorate put k "$1" && quorate get k && test -f "$ETCDCTL_KEY" && exit 3')
+        self.write("my program", 'quorate put k "$1" && quorate get k && test -f "$ETCDCTL_KEY$ETCDCTL_USER" && exit 3')
         options = ("--secure", "--network", "proxy", "-n", "./mine.py", "--time", "2")
-        with mock.patch.dict(os.environ, QUORATE_USER="stranger", QUORATE_CLUSTER_ID="7"):
+        with mock.patch.dict(os.environ, QUORATE_USER="stranger", ETCDCTL_USER="stranger"):
             printed = self.harness(INVALID, *self.LIGHT, *options, "--", "./my program", "<b>$x")
         results, rows = self.results()
         self.assertIn("\nThe program failed", printed)
