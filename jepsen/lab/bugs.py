@@ -1,6 +1,7 @@
 """Runs the lab's nodes with an injected bug."""
 
 import subprocess
+from collections.abc import Callable
 
 from cluster import BIN, Cluster
 from harness import plan
@@ -23,11 +24,12 @@ def available() -> list[str]:
     return names if version_of("quorated-controls", "--control", names[0]) == version_of("quorated") else []
 
 
-def restart_with_bug(cluster: Cluster, bug: str) -> None:
+def restart_with_bug(cluster: Cluster, bug: str, while_down: Callable[[], object]) -> None:
     """Restarts all running nodes at once with `bug` ("" for none). They keep their data."""
     running = cluster.running()
     for node in cluster:
         node.kill()
         node.plant(bug)
+    while_down()
     for node in running:
         node.start(excused=True)

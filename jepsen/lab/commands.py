@@ -245,8 +245,8 @@ class Commands:
             raise BadCommand(bugs.NOT_BUILT)
         bug = one_of(("", *known), request, "name")
         with self._change():
-            if bug != self.session.history.bug:  # a change restarts all nodes
-                bugs.restart_with_bug(self.cluster, bug)
+            if bug != self.session.history.bug:  # A change restarts all nodes, and the frame records that as a fault.
+                bugs.restart_with_bug(self.cluster, bug, self.session.publish_frame)
                 self.session.history.set_bug(bug)
         return {}
 

@@ -99,10 +99,16 @@ class Reader(threading.Thread):
         return self.reads if self._process is self.node.process else {}
 
     def _poll(self) -> None:
-        self._process = self.node.process
+        if self._process is not (process := self.node.process):
+            self._forget()
+            self._process = process
         self._connection = self._connection or wire.Connection(self.node.address)
         params = self.params()
         self.reads = {level: self._read(self._connection, level, params) for level in self.levels}
+
+    def _forget(self) -> None:
+        """Drops what an earlier process of the node has said."""
+        self.reads = {}
 
     def _read(self, connection: wire.Connection, level: str, params: ReadParams) -> Operation:
         done, reply = read(self.node, connection, KEY, level, params, self.clock)
@@ -125,3 +131,7 @@ class StatusReader(Reader):
     def _poll(self) -> None:
         super()._poll()
         self.status = self.node.status() or {}
+
+    def _forget(self) -> None:
+        super()._forget()
+        self.status = {}

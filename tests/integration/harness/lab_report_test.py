@@ -9,10 +9,12 @@ import unittest
 import unittest.mock
 from pathlib import Path
 
+from lab import bugs
 from lab.clock import Clock
 from lab.history import History
 from lab.links import Links
 from lab.live_checker import LiveChecker, check
+from lab.reader import StatusReader
 from lab.session_saver import write_report
 from lab.stream import Stream
 from lab.violations import LISTED, RECENT, Violations
@@ -122,6 +124,24 @@ class Reports(unittest.TestCase):
             ended = subprocess.run(command, capture_output=True, text=True, timeout=60, check=False)
         self.assertNotEqual(ended.returncode, 0)
         self.assertIn("is not empty", ended.stderr)
+
+
+class Restarts(unittest.TestCase):
+    def test_a_new_process_does_not_inherit_the_status_of_the_old_one(self):
+        node = unittest.mock.Mock(**{"status.return_value": {"role": "leader"}})
+        reader = StatusReader(node, ("eventual",), Clock(), unittest.mock.Mock(), None)
+        with unittest.mock.patch("wire.Connection"), unittest.mock.patch.object(reader, "_read"):
+            reader._poll()
+            self.assertEqual(reader.status, {"role": "leader"})
+            node.process, node.status = object(), lambda: reader.status  # what a frame would show meanwhile
+            reader._poll()
+        self.assertEqual(reader.status, {})
+
+    def test_a_change_of_the_bug_shows_the_nodes_down(self):
+        node, cluster = unittest.mock.Mock(), unittest.mock.MagicMock()
+        cluster.__iter__.return_value = cluster.running.return_value = [node]
+        bugs.restart_with_bug(cluster, "", node.frame)
+        self.assertEqual([name for name, *_ in node.mock_calls], ["kill", "plant", "frame", "start"])
 
 
 class LinkFaults(unittest.TestCase):
