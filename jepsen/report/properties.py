@@ -1,5 +1,6 @@
 """Translates the checkers' rows into the usual names of the properties, each with a result and the amount checked."""
 
+import re
 from dataclasses import dataclass, replace
 
 from report import causes, coverage
@@ -45,7 +46,8 @@ class Result:
 
     @property
     def amount(self) -> str:
-        return f"{self.checked:,} {self.unit.removesuffix('s') if self.checked == 1 else self.unit}"
+        singular = re.sub(r"(?<=ch|ss)es$|s$", "", re.sub(r"ies$", "y", self.unit))
+        return f"{self.checked:,} {singular if self.checked == 1 else self.unit}"
 
 
 LINEARIZABILITY = Property(

@@ -38,10 +38,12 @@ def _service_cell(level: str, tally: Tally) -> str:
     percent = 1000 * tally.served // tally.operations / 10  # rounded down, so that 100% means all
     age = tally.worst_staleness_us
     stale = "" if age is None else f"<mark>{duration(age)} stale</mark>" if age else "<small>none stale</small>"
+    if violation:
+        stale = f"{stale} {violation}" if (age or 0) > tally.violation_us else violation
     return (
         f'<td data-level="{level}" class="{"few" if tally.operations < FEW_OPERATIONS else ""}"><b>{percent:g}%</b> '
         f"<small>of {tally.operations:,}</small>{bar(percent / 100)}"
-        f"<small>p99 {duration(tally.p99_us)}</small><br>{violation or stale}"
+        f"<small>p99 {duration(tally.p99_us)}</small><br>{stale}"
     )
 
 

@@ -123,7 +123,7 @@ def _levels(summary: Json) -> str:
 <input type="checkbox" id="single"><label for="single">Show each fault</label>
 {charts.service(summary, pinned=False)}{charts.service(summary, pinned=True)}
 <p class="note">Staleness is the time since a client first saw a write that the read missed.
-✕ marks the stalest read that violated its level or its certificate, whether it was pinned or not.
+✕ marks the stalest read that is known to have violated its level or its certificate, whether it was pinned or not.
 A sick follower is paused, cut off or slowed while no other fault is active. Its operations also count in their fault’s row.
 A pinned operation cannot avoid a node that is down. Some faults stop all nodes.
 Workloads, timeouts and bounds vary between tests, and a waiting client sends fewer operations, so a share is not an uptime.

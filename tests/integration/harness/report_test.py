@@ -19,7 +19,7 @@ from pathlib import Path
 from unittest import mock
 
 from harness import demos
-from report import sample, serve, staleness, tables, words
+from report import properties, sample, serve, staleness, tables, words
 from report.history import read_history, read_results
 from report.render import render
 
@@ -133,6 +133,10 @@ class Contents(ReportTest):
     def test_says_that_a_bug_was_built_in(self):
         self.assertNotIn("injected bug", self.said(self.page([{**HEADER, "control": ""}, WRITE])))
         self.assertIn("ran with an injected bug: last-contact.", self.said(self.page([{**HEADER, "control": "last-contact"}, WRITE])))
+
+    def test_one_of_a_unit_is_singular(self):
+        amounts = [properties.Result("", "", properties.HOLDS, 1, unit, "").amount for unit in ("replies", "watches", "losses", "reads")]
+        self.assertEqual(amounts, ["1 reply", "1 watch", "1 loss", "1 read"])
 
     def test_praises_no_level_that_was_not_checked(self):
         said = self.said(self.page([HEADER, WRITE, READ], {"valid": True, "checkers": [{"name": "strong", "valid": True}]}))
