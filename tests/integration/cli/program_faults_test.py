@@ -38,7 +38,7 @@ class Seeds(ProgramTest):
         self.assertEqual(self.faults_of_failure(script, "--seeds", "20"), ["stale"])
 
     def test_weak_reads_go_back_on_one_http_connection_unless_they_have_a_token(self) -> None:
-        script = """token=$(quorate put k 1 --json | sed 's/.*"token":"\\([^"]*\\)".*/\\1/')
+        script = """quorate put k 1; token=$(quorate history token)
                     url="$QUORATE_HTTP/v1/keys/k?read=%s"
                     [[ $(curl -s -o /dev/null -o /dev/null -w '%%{http_code} ' "$url" "$url") != "200 404 " ]]"""
         for shape in ("stale", "stale/back"):
