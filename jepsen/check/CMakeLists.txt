@@ -12,6 +12,7 @@ quorate_library(quorate_checkers
   invariants/values_bank.cc invariants/values_register.cc invariants/values_set.cc invariants/values_sum.cc invariants/increment_search.cc
   invariants/fencing.cc invariants/liveness.cc invariants/observers.cc invariants/queues.cc invariants/values_ranges.cc
   invariants/error_tally.cc invariants/follower_faults.cc invariants/sick_follower.cc
+  invariants/catch_up.cc invariants/failover.cc invariants/slow_reads.cc
   invariants/rollbacks.cc invariants/watch.cc invariants/white_box.cc
   isolation/anomalies.cc isolation/cycles.cc isolation/dependencies.cc isolation/serializability.cc
   linearizability/growing_set.cc linearizability/linearizability.cc linearizability/lookahead.cc linearizability/possible_values.cc

@@ -7,6 +7,7 @@ import time
 
 from harness import HarnessError, INVALID, UNAVAILABLE, UNKNOWN, USAGE, VALID, plan as plans, test
 from harness.everyday.scenario import crowds_http_port
+from harness.shape import Shape
 from names import unknown
 from harness.simulation.run import INEXACT
 from report import causes, injected
@@ -42,6 +43,11 @@ RECIPES = {
     "ready-without-quorum": {"workload": "register", "nemeses": "isolate-leader", "hold": 8, "by": ["health"]},
     "unwatched-threads": {"workload": "all-features", "nemeses": "file-hang", "rate": 200, "hold": 12, "seconds": 24,
                           "simulated": True, "by": ["health", "availability"]},
+    "stalled-leader-stays": {"workload": "register", "nemeses": "hang-leader", "rate": 100, "hold": 7, "seconds": 14,
+                             "value_bytes": 64 << 10, "simulated": True, "by": ["failover"]},
+    "never-gives-way": {"workload": "register", "nemeses": "mtu", "rate": 100, "hold": 9, "seconds": 16, "simulated": True,
+                        "by": ["failover"]},
+    "port-never-races": {"workload": "reads", "nemeses": "hang-follower", "rate": 200, "simulated": True, "by": ["slow-reads"]},
     "expired-view": {"workload": "all-features", "nemeses": "apply-pauses", "rate": 200, "simulated": True,
                      "by": ["answers", "states", "replicas", "verify"]},
     "early-sweep": {"workload": "etcd-transact", "nemeses": "none", "rate": 200, "simulated": True, "by": ["nodes", "verify"]},
@@ -62,6 +68,7 @@ RECIPES = {
     "follower-stops-applying": {"workload": "register", "nemeses": "isolate-leader", "simulated": True, "by": ["service"]},
     "expiry-stops": {"workload": "lock", "nemeses": "kill-leader", "simulated": True, "by": ["service"]},
     # In the workload's clients.
+    "no-races": {"workload": "reads", "nemeses": "followers", "rate": 200, "simulated": True, "by": ["slow-reads"]},
     "watcher-stays": {"workload": "watch", "nemeses": "isolate-leader", "hold": 14, "seconds": 24, "by": ["liveness"]},
     "stream-restarts": {"workload": "watch", "nemeses": "none", "by": ["watch"]},
     "stream-stalls": {"workload": "watch", "nemeses": "kill-leader", "by": ["liveness"]},
@@ -110,7 +117,8 @@ def plan_for(name, seed, simulate):
     recipe = RECIPES[name]
     return plans.Plan(recipe["workload"], plans.parse_nemeses(recipe["nemeses"]), nodes=recipe.get("nodes", 3), read=recipe.get("read", "strong"),
                       seconds=recipe.get("seconds", ROUND), hold=recipe.get("hold", 0), rate=recipe.get("rate", 600), seed=seed,
-                      control="" if name in REAL else name, simulate=simulate or recipe.get("simulated", False))
+                      control="" if name in REAL else name, simulate=simulate or recipe.get("simulated", False),
+                      shape=Shape(value_bytes=recipe.get("value_bytes")))
 
 
 def seeds_for(name, first):

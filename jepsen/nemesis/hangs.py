@@ -90,18 +90,12 @@ class FileHang(Hanging, Nemesis):
 class HangLeader(Hanging, Nemesis):
     name = "hang-leader"
     help = "like file-hang, but always at the leader, and in a call that soon stops its writes"
-    hold = (7.0, 8.0)
+    hold = (7.0, 9.0)
     recovery = FileHang.recovery
     sets_sizes = True
-    # The log's thread, the one that prepares its segments, the applier and the flushes.
-    HANGS = (
-        ("sync", "log segments"),
-        ("open", "log segments"),
-        ("read", "tables"),
-        ("write", "tables"),
-        ("sync", "tables"),
-    )
-    SIZES = ("--segment-bytes", "64KiB", "--memtable-bytes", "64KiB", "--cache-bytes", "0")
+    # These stop the log's thread, the applier and the flushes. The last two stop writes only once the memtables are full.
+    HANGS = (("sync", "log segments"), ("read", "tables"), ("write", "tables"), ("sync", "tables"))
+    SIZES = ("--memtable-bytes", "64KiB", "--cache-bytes", "0")
 
     @classmethod
     def prepare(cls, cluster: Cluster) -> None:

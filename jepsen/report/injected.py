@@ -30,7 +30,7 @@ EXPECTED = {
     "lease-ends-early": ("leases",),
     "ready-without-quorum": ("ready-but-failing",),
     "unwatched-threads": ("ready-but-failing", "availability"),
-    "stalled-leader-stays": ("failover",),
+    "stalled-leader-stays": ("failover", "ready-but-failing"),  # the followers stay ready
     "never-gives-way": ("failover",),
     "port-never-races": ("slow-reads",),
     "no-races": ("slow-reads",),

@@ -4,7 +4,8 @@ quorate_library(quorate_workloads
   recorder.cc worker.cc run.cc workload.cc registers.cc holders.cc followers.cc
   forms/calls.cc forms/options.cc forms/transactions.cc
   http/calls.cc http/connection.cc http/event_stream.cc http/ports.cc http/replies.cc
-  register.cc append.cc counter.cc global.cc idempotent.cc set.cc bank.cc lock.cc election.cc expiry.cc watch.cc transact.cc)
+  register.cc append.cc counter.cc global.cc idempotent.cc set.cc bank.cc lock.cc election.cc expiry.cc watch.cc transact.cc
+  reads.cc)
 target_link_libraries(quorate_workloads PUBLIC quorate_client quorate_tls nlohmann_json::nlohmann_json)
 
 add_executable(quorate-workload main.cc)

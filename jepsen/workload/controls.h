@@ -17,6 +17,7 @@ enum class Bug : std::uint8_t {
   kUsurping,
   kNoResignation,
   kObserverGoesBack,
+  kNoRaces,
 };
 
 struct Control {
@@ -43,6 +44,7 @@ inline constexpr std::array kControls = {
             "a leader reports its resignation but keeps the leadership"},
     Control{"observer-goes-back", "election", Bug::kObserverGoesBack,
             "an observer reports an earlier leader again"},
+    Control{"no-races", "reads", Bug::kNoRaces, "a slow read never asks a second node"},
 };
 
 }  // namespace quorate::workload

@@ -41,6 +41,7 @@ class Crew {
         flush_(io_) {
     run_.habits = ChooseHabits(Variety(settings.vary, settings.seed), workload_->SharesClients(),
                                settings.impatient, settings.http_calls);
+    workload_->Adapt(run_.habits, settings);
     const int sites = std::max(1, static_cast<int>(settings.regions.size()));
     for (int i = 0; i < settings.clients; ++i) {
       const bool shares = i / sites % run_.habits.workers_per_client != 0;

@@ -106,7 +106,9 @@ std::shared_ptr<Worker::Link> Worker::Connect(std::vector<std::string> endpoints
   options.observer.on_call = [this](const CallEvent& event) {
     if (on_call_) on_call_(event);
   };
-  return std::make_shared<Link>(run_.io, options);
+  const bool races = options.race_reads;
+  if (run_.settings.bug == Bug::kNoRaces) options.race_reads = false;
+  return std::make_shared<Link>(run_.io, options, races);
 }
 
 Operation Worker::Begin(const char* function, const std::string& key) {
@@ -194,7 +196,8 @@ ReadOptions Worker::ChooseRead(Operation& operation, std::optional<Level> strong
     if (choice > 0.9) options.level.on_unmet = OnUnmet::kServeAnyway;
     operation["on_unmet"] = Name(options.level.on_unmet);
   }
-  if (!settings.nodes.empty() && chance_.Of(chosen.name == "strong" ? 0.5 : 0.75)) {
+  const bool may_pin = run_.habits.pins_reads && !settings.nodes.empty();
+  if (may_pin && chance_.Of(chosen.name == "strong" ? 0.5 : 0.75)) {
     options.node = settings.nodes[chance_.Below(settings.nodes.size())];
     operation["node"] = options.node;
   }
@@ -214,6 +217,13 @@ awaitable<Result<GetReply>> Worker::Get(std::string key, ReadOptions options, Ca
   co_return co_await chosen.Get(key, options);
 }
 
+// Races that are given up delay the later ones, and a new client first waits for its endpoints.
+bool Worker::RacesPromptly(const ReadOptions& options, const CallForms& chosen) const {
+  if (options.node != 0) return false;
+  if (chosen.uses_http()) return true;
+  return link_->races && link_->has_read && run_.habits.impatient_share == 0;
+}
+
 awaitable<void> Worker::Read(std::string key, Form form, std::optional<Level> strong) {
   Operation operation = Begin("read", key);
   ReadOptions options;
@@ -224,8 +234,10 @@ awaitable<void> Worker::Read(std::string key, Form form, std::optional<Level> st
     options = ChooseRead(operation, strong);
   }
   const CallForms chosen = strong && !strong->local ? forms() : forms(operation);
+  if (RacesPromptly(options, chosen)) operation["races"] = true;
   const auto got = co_await Get(key, options, chosen);
   if (!got) co_return Fail(std::move(operation), got.error());
+  if (!chosen.uses_http()) link_->has_read = true;
   if (!got->found) {
     operation["result"] = nullptr;
   } else if (form == Form::kNumber) {

@@ -115,11 +115,13 @@ class Worker {
  private:
   // A client and its session, which several workers may share.
   struct Link {
-    Link(boost::asio::io_context& io, const Options& options)
-        : client(io, options), session_guarantees(options.session_guarantees) {}
+    Link(boost::asio::io_context& io, const Options& options, bool should_race)
+        : client(io, options), session_guarantees(options.session_guarantees), races(should_race) {}
 
     Client client;
     const bool session_guarantees;
+    const bool races;
+    bool has_read = false;
     Session session;
     std::uint64_t next_seq = 1;
   };
@@ -128,6 +130,8 @@ class Worker {
   awaitable<Session> OpenSessionWith(SessionOptions options);
   // The timeout of the settings, which is also the client's default.
   std::chrono::milliseconds ChooseTimeout();
+  // Whether the checker may time the read.
+  bool RacesPromptly(const ReadOptions& options, const CallForms& chosen) const;
   // An impatient attempt may come first. Its late reply must not disturb the next one.
   awaitable<Result<GetReply>> Get(std::string key, ReadOptions options, CallForms chosen);
 

@@ -32,6 +32,8 @@ constexpr std::array kKinds = {
          "strong-local gets, multi-gets and scans, writes, and changes of the global prefixes",
          MakeGlobal},
     Kind{"mixed", "register", "register, cas and Update operations on the same few keys", MakeMixed},
+    Kind{"reads", "register", "mostly reads that any node may answer, which must not be slow",
+         MakeReads},
 };
 
 }  // namespace

@@ -38,6 +38,8 @@ class Workload {
   virtual awaitable<void> Conclude(Worker&) { co_return; }
   // Whether several workers may use one Client. That excludes Worker::ObserveCalls() and Forget().
   virtual bool SharesClients() const { return true; }
+  // Replaces those of the seed's choices that do not suit the workload.
+  virtual void Adapt(Habits&, const Settings&) const {}
   // More of the history's header.
   virtual void Describe(Operation&) const {}
 };
@@ -75,6 +77,7 @@ std::unique_ptr<Workload> MakeGlobal(const std::string& prefix);
 std::unique_ptr<Workload> MakeRegister(const std::string& prefix);
 std::unique_ptr<Workload> MakeCas(const std::string& prefix);
 std::unique_ptr<Workload> MakeMixed(const std::string& prefix);
+std::unique_ptr<Workload> MakeReads(const std::string& prefix);
 std::unique_ptr<Workload> MakeAppend(const std::string& prefix);
 std::unique_ptr<Workload> MakeCounter(const std::string& prefix);
 std::unique_ptr<Workload> MakeIdempotentCounter(const std::string& prefix);

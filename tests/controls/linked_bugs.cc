@@ -38,7 +38,9 @@ Samples WrappedSampleAll() asm("__wrap__ZN7quorate13WatchedThread9SampleAllEv");
 
 Samples WrappedSampleAll() {
   QUORATE_INJECTED_BUG(kUnwatchedThreads) return {};
-  return RealSampleAll();
+  Samples samples = RealSampleAll();
+  NoteStalledThreads(samples);
+  return samples;
 }
 
 }  // namespace quorate::storage

@@ -2,6 +2,9 @@
 // raft/injected_bugs.h.
 #pragma once
 
+#include <vector>
+
+#include "base/progress.h"
 #include "quorate/level.h"
 #include "src/gateway/message/message.h"
 
@@ -11,6 +14,12 @@ void InjectSharedReadFloor();
 // The two halves of that bug. They do nothing unless it is injected.
 HttpReplyCallback RaiseReadFloor(const HttpRequest& request, HttpReplyCallback respond);
 void ApplyReadFloor(Level& level);
+
+void InjectPortNeverRaces();
+void InjectNeverGivesWay();
+void InjectStalledLeaderStays();
+// Tells that bug about each round of the watchdog, on the watchdog's thread.
+void NoteStalledThreads(const std::vector<WatchedThread::Sample>& samples);
 
 void InjectSnapshotSkipsChanges();
 void InjectIgnoredSummary();

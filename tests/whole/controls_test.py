@@ -15,6 +15,8 @@ MAX_SEEDS = 40
 SECONDS = {
     "watcher-stays": 24,
     "unwatched-threads": 24,
+    "stalled-leader-stays": 14,
+    "never-gives-way": 16,
     "ready-without-quorum": 15,
     "keys-never-expire": 15,
     "leader-stays": 15,

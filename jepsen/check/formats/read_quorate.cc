@@ -124,6 +124,13 @@ bool ReadTime(JsonScanner& json, Time& time) {
   return (time >= -kMax && time <= kMax) || json.Fail("a time in microseconds, below 2^60");
 }
 
+// Time limits are sums and multiples of these.
+bool ReadDelay(JsonScanner& json, Time& delay) {
+  constexpr Time kHour = 3'600'000'000;
+  if (!json.Signed(delay)) return false;
+  return (delay >= 0 && delay <= kHour) || json.Fail("a delay in microseconds, of at most an hour");
+}
+
 bool Small(JsonScanner& json, std::uint32_t& number) {
   std::uint64_t wide = 0;
   if (!json.Unsigned(wide)) return false;
@@ -228,6 +235,8 @@ class Line {
         return json_.Bool(op.local);
       case Tag("impatient"):
         return json_.Bool(op.impatient);
+      case Tag("races"):
+        return json_.Bool(op.races);
       case Tag("on_unmet"):
         return ReadOnUnmet(json_, op.on_unmet);
       case Tag("node"):
@@ -290,6 +299,12 @@ class Line {
         return ReadPartial();
       case Tag("timeout_us"):
         return ReadTime(json_, history_.timeout);
+      case Tag("round_trip_us"):
+        return ReadDelay(json_, history_.round_trip);
+      case Tag("election_timeout_us"):
+        return ReadDelay(json_, history_.election_timeout);
+      case Tag("jitter_us"):
+        return ReadDelay(json_, history_.jitter.emplace());
       case Tag("recovery_us"):
         if (!ReadTime(json_, history_.recovery)) return false;
         return history_.recovery > 0 || json_.Fail("a time above 0 as \"recovery_us\"");

@@ -118,6 +118,7 @@ struct Operation {
   OnUnmet on_unmet = OnUnmet::kWait;
   bool local = false;         // the level is strong-local
   bool impatient = false;     // the client chose to give up early, so an error is no outage
+  bool races = false;      // a read of one request, which asks a second node if the first is slow
   Port port = Port::kNative;  // of `node`
   bool stays = false;         // a watcher that waits at `node` even if that is silent
   bool has_result = false;
@@ -205,6 +206,9 @@ struct History {
   std::optional<std::int64_t> total;  // of a bank
   Time recovery = 5'000'000;          // within which strong reads must be served after a fault
   Time timeout = kNever;              // of an operation
+  Time round_trip = 0;                // the longest between two regions
+  Time election_timeout = 500'000;    // of the nodes
+  std::optional<Time> jitter;         // the longest random delay, if the test was simulated
   Time end = kNever;                  // kNever: the file does not say that the test ran to its end
   // Of a history of events, whose times are positions: when each was, in microseconds since the
   // first, if the file says that.

@@ -11,7 +11,12 @@ constexpr Time kPatience = 1'000'000;
 // Such timeouts count as errors only above this share of the operations.
 constexpr double kMostShortTimeouts = 0.2;
 
-// Whether the error describes the data, and not the cluster.
+bool IsShortTimeout(const History& history, const Operation& op) {
+  return history.timeout < kPatience && history.values.text(history.failure(op).code) == "DEADLINE";
+}
+
+}  // namespace
+
 bool IsAboutData(const History& history, const Operation& op) {
   if (op.function == Function::kUse || op.acquires() || op.releases() || op.compared_unequal) {
     return true;
@@ -19,12 +24,6 @@ bool IsAboutData(const History& history, const Operation& op) {
   if (HasHolders(history.model) && op.function == Function::kWrite) return true;  // it was fenced
   return history.values.text(history.failure(op).kind) == "final";
 }
-
-bool IsShortTimeout(const History& history, const Operation& op) {
-  return history.timeout < kPatience && history.values.text(history.failure(op).code) == "DEADLINE";
-}
-
-}  // namespace
 
 bool WaitsForService(const Operation& op) {
   return op.on_unmet != OnUnmet::kRefuse && !op.impatient && op.function != Function::kFollow &&

@@ -9,6 +9,8 @@
 
 namespace quorate::check {
 
+// Whether the operation's error describes the data, and not the cluster.
+bool IsAboutData(const History& history, const Operation& op);
 // False for a call that gives up early on purpose, and for the record of a long-lived watcher.
 bool WaitsForService(const Operation& op);
 

@@ -5,6 +5,8 @@
 #include <span>
 #include <string_view>
 
+#include "jepsen/check/invariants/catch_up.h"
+
 namespace quorate::check {
 namespace {
 
@@ -14,23 +16,17 @@ namespace {
 // After one of these, a node that has caught up is healthy.
 constexpr auto kPassingFaults = std::to_array<std::string_view>(
     {"pause-one", "pause-minority", "kill-one", "kill-minority", "kill-returning", "torn-write",
-     "power-loss", "disk-eio", "disk-glitch", "disk-stuck", "disk-slow", "slow-syncs", "halves"});
+     "power-loss", "disk-eio", "disk-glitch", "disk-stuck", "disk-slow", "slow-syncs", "halves",
+     "pause-follower", "hang-follower", "lag-follower"});
 // After one of these, it may still restart itself, reconnect or wait for its promotion.
 constexpr auto kLingeringFaults = std::to_array<std::string_view>(
     {"disk-full", "file-hang", "read-glitch", "bad-sector", "mtu", "replace", "members"});
 
 // With fewer voters, the others are no majority.
 constexpr std::uint32_t kFewestVoters = 3;
-// A node has caught up if it lacks only writes of this age, which allows for a distant region.
-constexpr Time kUsualLag = 250'000;
 
 bool IsAmong(std::span<const std::string_view> names, const Fault& fault) {
   return std::ranges::find(names, fault.name) != names.end();
-}
-
-// `samples` is ordered by time.
-std::span<const Sample> SamplesFrom(std::span<const Sample> samples, Time from) {
-  return {std::ranges::lower_bound(samples, from, {}, &Sample::at), samples.end()};
 }
 
 // Whether another node led on both sides of the fault's start, and the faulty node did not take
@@ -49,27 +45,15 @@ bool HitsFollower(std::span<const Sample> samples, const Fault& fault) {
       during, [&](const Sample& one) { return one.node != victim && one.leader == victim; });
 }
 
-// The node's samples can only shorten the time that the plan allows for its recovery.
-Time CaughtUpAt(const Index& index, std::span<const Sample> samples, const Fault& fault,
-                Time at_latest) {
-  for (const Sample& sample : SamplesFrom(samples, fault.until)) {
-    if (sample.at >= at_latest) break;
-    if (sample.node != fault.nodes.front() || sample.leader == 0) continue;
-    if (index.SightAbove(sample.applied).at > sample.at - kUsualLag) return sample.at;
-  }
-  return at_latest;
-}
-
 }  // namespace
 
 FollowerFaults::FollowerFaults(const Index& index, Time recovery) : recovery_(recovery) {
   const History& history = index.history();
   if (history.nodes < kFewestVoters) return;
-  std::vector<Sample> samples = history.samples;
-  std::ranges::stable_sort(samples, {}, &Sample::at);
+  const std::vector<Sample> samples = SamplesByTime(history);
   for (const Fault& fault : history.faults) {
     if (fault.nodes.empty()) continue;
-    const Time recovered = fault.until > kNever - recovery ? kNever : fault.until + recovery;
+    const Time recovered = RecoveredAt(fault, recovery);
     Impairment& impairment = impairments_.emplace_back(Impairment{&fault, 0, recovered, recovered});
     const bool passes = IsAmong(kPassingFaults, fault);
     const bool is_confined =
@@ -80,16 +64,34 @@ FollowerFaults::FollowerFaults(const Index& index, Time recovery) : recovery_(re
   }
 }
 
-const Fault* FollowerFaults::OnlyFaultOf(const Operation& op) const {
+const Fault* FollowerFaults::FaultAt(Time time) const {
   const auto active = std::ranges::find_if(impairments_, [&](const Impairment& one) {
     const Fault& fault = *one.fault;
-    return one.follower != 0 && std::max(fault.at, fault.since) < op.invoked &&
-           op.invoked < fault.until;
+    return one.follower != 0 && std::max(fault.at, fault.since) < time && time < fault.until;
   });
-  if (active == impairments_.end()) return nullptr;
+  return active == impairments_.end() ? nullptr : active->fault;
+}
+
+const Fault* FollowerFaults::OnlyFaultOf(const Operation& op) const {
+  const Fault* active = FaultAt(op.invoked);
+  if (active == nullptr) return nullptr;
   const bool is_excused = std::ranges::any_of(
-      impairments_, [&](const Impairment& one) { return Excuses(one, active->follower, op); });
-  return is_excused ? nullptr : active->fault;
+      impairments_, [&](const Impairment& one) { return Excuses(one, active->nodes.front(), op); });
+  return is_excused ? nullptr : active;
+}
+
+Time FollowerFaults::FirstWiderFault() const {
+  Time first = kNever;
+  for (const Impairment& one : impairments_) {
+    const Time at = one.fault->at;
+    const auto is_still_sick = [&](const Impairment& other) {
+      return other.follower != one.follower && other.fault->at <= at && at < other.caught_up;
+    };
+    if (one.follower == 0 || std::ranges::any_of(impairments_, is_still_sick)) {
+      first = std::min(first, at);
+    }
+  }
+  return first;
 }
 
 bool FollowerFaults::Excuses(const Impairment& other, std::uint32_t follower,

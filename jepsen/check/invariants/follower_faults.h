@@ -17,6 +17,10 @@ class FollowerFaults {
   // Returns the follower's fault during which the operation began, or null if there is none, if
   // another fault may have affected the operation, or if it is pinned to an impaired node.
   const Fault* OnlyFaultOf(const Operation& op) const;
+  // Returns a fault that affects only one follower at that time, or null.
+  const Fault* FaultAt(Time time) const;
+  // When the leader or more than one follower was impaired for the first time.
+  Time FirstWiderFault() const;
 
  private:
   struct Impairment {

@@ -80,7 +80,10 @@ void CheckWhiteBox(const History& history, const WhiteBoxOptions& options, Repor
   CheckCertificates(index, findings);
   CheckRefusals(index, options, findings);
   if (!history.external) CheckAvailability(index, options, findings, report);
-  if (!history.external && !history.other_database) CheckSickFollower(index, options, findings);
+  if (history.external || history.other_database) return;
+  CheckSickFollower(index, options, findings);
+  CheckSlowReads(index, options, findings);
+  CheckFailover(index, options, findings);
 }
 
 }  // namespace quorate::check

@@ -71,7 +71,12 @@ void CheckSessionRejections(const Index& index, Findings& findings);
 // availability.cc
 void CheckAvailability(const Index& index, const WhiteBoxOptions& options, Findings& findings,
                        Report& report);
-// sick_follower.cc. It adds a row only if it judges an operation.
+// The next three add rows only if they find something to judge.
+// sick_follower.cc
 void CheckSickFollower(const Index& index, const WhiteBoxOptions& options, Findings& findings);
+// slow_reads.cc
+void CheckSlowReads(const Index& index, const WhiteBoxOptions& options, Findings& findings);
+// failover.cc
+void CheckFailover(const Index& index, const WhiteBoxOptions& options, Findings& findings);
 
 }  // namespace quorate::check

@@ -19,6 +19,7 @@ struct Habits {
   int workers_per_client = 1;
   double impatient_share = 0;  // of the calls
   double http_share = 0;       // of the calls that the HTTP port offers
+  bool pins_reads = true;      // some reads ask only one node
 };
 
 Habits ChooseHabits(Variety variety, bool may_share_clients, bool may_be_impatient,

@@ -73,6 +73,10 @@ LOST, STALE, BOUND = "Acknowledged writes were lost", "Stale reads violated line
 # For each injected bug: the start of its headline, and the "checker:cause" pairs of a real run.
 RECORDED = {
     "unconfirmed-read": (STALE, "refusals:future-token strong:stale-read certificates:"),
+    "stalled-leader-stays": ("Writes paused for too long", "failover:"),
+    "never-gives-way": ("Writes paused for too long", "failover:"),
+    "port-never-races": ("Reads waited for a sick follower", "slow-reads:"),
+    "no-races": ("Reads waited for a sick follower", "slow-reads:"),
     "last-contact": (BOUND, "bounded: certificates:"),
     "ack-before-sync": (
         LOST,
