@@ -59,8 +59,15 @@ class Rotation(unittest.TestCase):
                 "--batch-bytes 1 ",
                 "--election-timeout",
                 "--timeout 2s",
+                "--hold 14s",
+                "--secure",
             ):
                 self.assertIn(words, commands)
+
+    def test_faults_with_time_limits_come_early(self):
+        early = {(plan.workload, *plan.nemeses) for plan in planned()[:10]}
+        for test in (("reads", *nemesis.GROUPS["followers"]), ("register", "mtu"), ("register", "hang-leader")):
+            self.assertIn(test, early)
 
     def test_recipes_name_what_exists(self):
         workloads = set(search.all_workloads())

@@ -26,6 +26,14 @@ SPARE_VOTERS = {
     "learners": None,
     "rate": 60,
 }  # A membership change can finish while another member is away.
+# The limits of a read follow from the longest round trip, so they are tightest if all are equal.
+EVEN_REGIONS = {"network": "proxy", "profile": profile.parse("A-B=80ms,A-C=80ms,B-C=80ms")}
+SICK_FOLLOWERS = "pause-follower hang-follower lag-follower"
+# Each client meets a sick follower once per fault. Without a race, its read waits for a share of the timeout.
+RACING = {"clients": 60, "rate": 200, "timeout": 4, "election_timeout": None}
+# Writes that begin after the promised pause prove a late failover, so clients must not all wait for the old leader.
+STALLING = {"timeout": 1, "rate": 60, "profile": None}
+HANGING = STALLING | {"value_bytes": 64 << 10, "hold": 7, "time": 40}  # Large values fill the memtables at once.
 TIGHT_BOUNDS = "strong,bounded:50ms,session"
 
 RECIPES = (
@@ -35,6 +43,15 @@ RECIPES = (
     Recipe("library", "shaky-clients", nodes=3, time=32),
     # Event streams and the library's watchers, across leader changes and restarts.
     Recipe("watch", "isolate-leader kill-leader pause-one rolling-restart", nodes=3, rate=100),
+    # Reads must not wait for a sick follower. Only a node whose disk hangs keeps its HTTP port within reach of the others.
+    Recipe("reads", SICK_FOLLOWERS, nodes=3, profile=None, **RACING),
+    Recipe("reads", "hang-follower", nodes=3, profile=None, **RACING),
+    # A leader that cannot commit or apply must make way.
+    Recipe("register append", "mtu", nodes=3, hold=10, **STALLING),
+    Recipe("register cas", "hang-leader", nodes=3, **HANGING),
+    # Watches that are quiet for longer than the retention, at a node that installs a snapshot, and across planned restarts.
+    Recipe("etcd-quiet", "small-logs kill-one", nodes=3, learners=None, hold=5, time=12, rate=50),
+    Recipe("etcd-quiet", "rolling-restart", nodes=3, learners=None, rate=50),
     # Acknowledged writes must be on disk.
     Recipe("append set", "outage power-loss torn-write"),
     Recipe("register append", "swap-quorum", nodes=3, time=28),
@@ -51,6 +68,12 @@ RECIPES = (
     Recipe("append register", "chase-leader", nodes=5),
     Recipe("register append", "figure-eight", nodes=3, batch_bytes=None),
     Recipe("register append", "leader-in-minority", nodes=5),
+    # Races and stalled leaders again, with regions, more members, and the other ports and levels.
+    Recipe("reads", SICK_FOLLOWERS, **EVEN_REGIONS, **RACING),
+    Recipe("reads", SICK_FOLLOWERS, read="strong-local,strong", profile=None, **RACING),
+    Recipe("etcd-register register", "mtu", nodes=5, hold=10, **STALLING),
+    Recipe("mixed register", "hang-leader", nodes=5, **HANGING),
+    Recipe("register cas", "file-hang", nodes=3, **HANGING | {"hold": 9, "time": 16}),
     # Reads at a leader that has a successor.
     Recipe("register", "stale-leader", nodes=3, learners=1, lease_reads="on", time=16, **IMPATIENT),
     Recipe("register global etcd-register", "stale-leader", nodes=5, lease_reads=None, time=16, **IMPATIENT),
@@ -67,7 +90,8 @@ RECIPES = (
     # Eventual reads at a node that has fallen behind the others, and then loses them.
     Recipe("etcd-register register", "isolate-gradually"),
     # The etcd port.
-    Recipe("etcd-watch", "isolate-leader kill-one"),
+    Recipe("etcd-watch", "isolate-leader kill-one rolling-restart"),
+    Recipe("etcd-quiet", "small-logs isolate-leader pause-one rolling-restart", nodes=3, rate=50),
     Recipe("etcd-lease", "isolate-leader kill-leader"),
     # All features at once, with permissions.
     Recipe("all-features", "apply-pauses kill-leader", nodes=3, learners=None, time=10),
@@ -87,6 +111,7 @@ RECIPES = (
         value_bytes=None,
         **REGIONS
     ),
+    Recipe("register cas", "mtu", hold=10, rate=60, **REGIONS),
     # The library's retries across leader changes.
     Recipe("library", "shaky-clients pause-leader rolling-restart", time=24),
     # Membership.
