@@ -105,6 +105,15 @@ class Verdicts(CoverageTest):
         self.assertIn("<title>Valid: register under halves –", self.page)
         self.assertIn("The test attempted 2 faults: halves, star. Of these, 1 missed: star.", self.page)
 
+    def test_only_a_history_of_the_harness_implies_faults_and_an_end(self):
+        operation = {"op": 1, "client": 1, "type": "ok", "returned": 20, **write(1)}
+        for header in ({}, {"args": ["test"]}):
+            lines = {"format": "quorate-history-1", "workload": "register", **header}, operation
+            self.history.write_text("".join(json.dumps(line) + "\n" for line in lines))
+            printed = self.recheck(self.history)[1]
+            for claim in ("did not finish", "Not exercised"):
+                self.assertEqual(claim in printed, bool(header), printed)
+
     def test_a_run_without_its_faults_is_unknown_unless_it_is_invalid(self):
         self.judge(INVALID, [write(1), write(2), read(1, 100)], faults=["halves"])
         self.judge(UNKNOWN, HEALTHY, fault("machine-stalled"), faults=["halves"])
