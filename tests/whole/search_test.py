@@ -60,7 +60,6 @@ class Rotation(unittest.TestCase):
                 "--election-timeout",
                 "--timeout 2s",
                 "--hold 14s",
-                "--secure",
             ):
                 self.assertIn(words, commands)
 

@@ -122,7 +122,7 @@ RECIPES = (
     ),
     # Operators' mistakes. A copy has its best chance while the original is away.
     Recipe("register append", "copy-one copy-all kill-one isolate-leader", nodes=3),
-    Recipe("append register", "foreign-node renumber copy-all one-way", nodes=3, time=24, secure=True),
+    Recipe("append register", "foreign-node renumber copy-all one-way", nodes=3, time=24),
     Recipe("append register", "old-copy", nodes=3),
     # The features above the log.
     Recipe("watch", "small-logs isolate-leader kill-returning rolling-restart", value_bytes=16 << 10),

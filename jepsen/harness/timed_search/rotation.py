@@ -23,7 +23,6 @@ RATE = 150  # Faults find more bugs per CPU second than operations do.
 COSTLY_RATE = 100  # of workloads whose clients are written in Python
 MAX_COMPANIONS = 3  # further faults in a test of the sweep
 SOLITARY = ("replace-all",)  # excludes most other faults
-UNSET_IF_FALSE = ("hold", "secure")  # The user cannot pass their defaults, so a recipe may replace those.
 STORIES = nemesis.GROUPS["stories"]
 
 # A repeated value is more likely, and None is the default of the option.
@@ -51,7 +50,8 @@ class Rotation:
 
         The rotation never chooses an `unavailable` fault."""
         defaults = {"nemesis": "none", "network": "proxy" if "profile" in given else "virtual"}
-        self._given = {name: value for name, value in given.items() if value or name not in UNSET_IF_FALSE}
+        # 0 is the default of --hold, which the user cannot pass.
+        self._given = {name: value for name, value in given.items() if (name, value) != ("hold", 0)}
         self._make_plan = lambda options: make_plan(defaults | options)
         self.workloads = self._usable_workloads()
         self.faults: list[str] = (
