@@ -109,7 +109,7 @@ _ENTRIES = (
     Workload("lock-unfenced", expected_invalid=True),
     Workload("expiry", varies_levels=True),
     Workload("global", reads_locally=True),
-    Workload("reads", nemeses="followers", judges_latency=True, varies_levels=True),
+    Workload("reads", judges_latency=True, varies_levels=True),
     # Each of their injected bugs imitates a wrong server.
     _etcd(
         "etcd-register",
