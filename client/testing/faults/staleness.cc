@@ -90,7 +90,8 @@ std::uint64_t Staleness::OldestSince(Clock::time_point time) const {
   return oldest->first;
 }
 
-// The first index of each version of the keys. Returns nullopt if there are too many to list.
+// The first index of each version of the keys. If one page cannot list them, the older ones are
+// left out. Returns nullopt after an error.
 std::optional<std::vector<std::uint64_t>> Staleness::ListStates(const ReadCall& read, Token oldest,
                                                                 std::uint64_t newest) {
   std::vector<std::uint64_t> states = {oldest.index};
@@ -98,7 +99,11 @@ std::optional<std::vector<std::uint64_t>> Staleness::ListStates(const ReadCall& 
   oldest.term = 0;
   const Result<ChangePage> page =
       cluster_.NextChanges(read.range, {.from = oldest, .answer_at = newest});
-  if (!page || page->next.index < newest) return std::nullopt;
+  if (!page) return std::nullopt;
+  if (page->next.index < newest) {
+    oldest.index = newest - (newest - oldest.index) / 2;
+    return ListStates(read, oldest, newest);
+  }
   for (const KeyChange& change : page->changes) {
     if (change.revision > newest) break;
     if (!read.keys.empty() && std::ranges::count(read.keys, change.key) == 0) continue;
