@@ -54,9 +54,8 @@ class Output:
             yield began, bytes(line)
 
     def _write(self, data: bytes) -> None:
-        with contextlib.suppress(
-            OSError
-        ):  # A full disk must not block the program. The results still get the last lines.
+        """A full disk must not block the program. The results still get the last lines."""
+        with contextlib.suppress(OSError):
             self._file.write(data)
 
 

@@ -25,7 +25,8 @@ PREFIX = "quorate-test/"  # of the workload's keys, which keeps them apart from 
 MARKER = PREFIX + "marker"
 NOT_FOUND = 3  # an exit code of `quorate`
 GRACE = 5  # seconds after the last fault in which the program may end by itself
-PATIENCE = 10  # seconds after each signal
+PATIENCE = 10  # seconds between SIGTERM and SIGKILL
+KILL_TIMEOUT = 10  # seconds after SIGKILL
 
 
 def workload_options(plan: Plan) -> list[str]:
@@ -48,6 +49,7 @@ class Run(contextlib.AbstractContextManager["Run"]):
         self.signal: signal.Signals | None = None  # the last one that the harness sent before that process exited
         self.origin_us = self.started_us = self.exited_us = self.ended_us = 0  # It ends with its last process.
         self.fault_starts: list[int] = []
+        self.has_site = False  # The test disturbs or delays the links of clients too.
         self.deleted_workload_keys = False
         self._ended = threading.Event()
         self._supervisor: subprocess.Popen[bytes] | None = None
@@ -59,6 +61,8 @@ class Run(contextlib.AbstractContextManager["Run"]):
 
     def start(self, cluster: Cluster, recording: Recording) -> None:
         self.output = Output(self.directory / LOG)
+        variables = environment.variables(cluster, self.directory / HISTORY)
+        self.has_site = "QUORATE_ROUTE" in variables
         self.origin_us, self.started_us = recording.origin_us, recording.now_us()
         self._supervisor = spawn(
             [sys.executable, "-I", "-S", Path(__file__).with_name("supervisor.py"), *self.command.words],
@@ -66,7 +70,7 @@ class Run(contextlib.AbstractContextManager["Run"]):
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
             bufsize=0,
-            env=environment.variables(cluster, self.directory / HISTORY),
+            env=variables,
         )
         self._threads = [
             threading.Thread(target=target, args=(self._supervisor, recording.now_us), name="program", daemon=True)
@@ -92,13 +96,13 @@ class Run(contextlib.AbstractContextManager["Run"]):
         earlier = len(interrupts)
         if not self._wait(PATIENCE, lambda: len(interrupts) > earlier):
             self._stop(signal.SIGKILL)
-            self._ended.wait(PATIENCE)
+            self._ended.wait(KILL_TIMEOUT)
 
     def __exit__(self, *_: object) -> None:
         if self._supervisor:
             self._stop(signal.SIGKILL)
             for thread in self._threads:
-                thread.join(PATIENCE)
+                thread.join(KILL_TIMEOUT)
 
     def _wait(self, seconds: float, is_cancelled: Callable[[], bool]) -> bool:
         deadline = time.monotonic() + seconds

@@ -90,6 +90,8 @@ def _caveats(run: Run) -> list[str]:
     caveats, met, faults = [], _faults_met(run), len(run.fault_starts)
     if met < faults:
         caveats.append(f"the program ended after {_seconds(run, run.ended_us)}, and met only {met} of {faults} faults")
+    if run.has_site:
+        caveats.append("the program may have bypassed faults or delays between the clients and the nodes")
     if run.ended_us - run.exited_us > LINGERING_US:
         caveats.append("the exit codes of the processes that outlived the program were not checked")
     if not os.path.lexists(run.directory / HISTORY):
@@ -130,5 +132,5 @@ def _history_row(results: Json) -> Json:
     return dict(outcome.row("program-history", results["valid"], detail, checked)) | {
         "listed": listed,
         "violations": sum(one["violations"] for one in results["checkers"]),
-        "caveats": [f"in the program's history, {caveat}" for caveat in results["caveats"]],
+        "caveats": [f"in the program's history, {printable(caveat)}" for caveat in results["caveats"]],
     }

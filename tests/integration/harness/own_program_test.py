@@ -135,9 +135,9 @@ GOOD, STALE = [("put", 1), ("get", 1)], [("put", 1), ("put", 2), ("get", 1)]
 
 
 class WithoutCluster(InDirectory):
-    """Real programs under the supervisor, with short waits."""
+    """Real programs under the supervisor. Only those that ignore SIGTERM get little patience."""
 
-    def judge(self, script, faults=(), history=None, ready=None):
+    def judge(self, script, faults=(), history=None, ready=None, patience=60, route=None):
         """The test ends once the program has ended, or has created the file `ready`."""
         path = self.directory / run.HISTORY
         path.unlink(missing_ok=True)
@@ -145,9 +145,10 @@ class WithoutCluster(InDirectory):
             path.write_text(history)
         cluster = SimpleNamespace(quorate=lambda *_: (0, b"", b""))
         command = Command(("sh", "-c", f"cd {shlex.quote(str(self.directory))}; {script}"), "/")
+        variables = {"PATH": os.environ["PATH"]} | ({"QUORATE_ROUTE": route} if route else {})
         with (
-            mock.patch.multiple(run, GRACE=0 if ready else 60, PATIENCE=2),
-            mock.patch.object(run.environment, "variables", return_value=os.environ),
+            mock.patch.multiple(run, GRACE=0 if ready else 60, PATIENCE=patience, KILL_TIMEOUT=60),
+            mock.patch.object(run.environment, "variables", return_value=variables),
             contextlib.closing(Recording(self.directory / "history.jsonl")) as recording,
             run.Run(command, self.directory, lambda text: None) as program,
         ):
@@ -174,16 +175,22 @@ class WithoutCluster(InDirectory):
         self.assert_row(self.judge("true", faults=[10**9]), "unknown", "before the first fault")
         self.assert_row(self.judge("true", faults=[0, 10**9]), True, "met only 1 of 2 faults")
 
+    def test_faults_of_the_clients_links_are_not_taken_for_granted(self):
+        self.assertNotIn("bypassed", " ".join(self.judge("true")["caveats"]))
+        self.assert_row(self.judge("true", route="127.0.0.1:1=127.0.0.1:2"), True, "may have bypassed")
+
     def test_programs_that_never_end(self):
         loop = "while :; do sleep 0.1; done"
         self.assert_row(self.judge(f"touch a; {loop}", ready="a"), "unknown", "ended by SIGTERM")
         self.assert_row(self.judge(f"trap 'exit 0' TERM; touch b; {loop}", ready="b"), True, "exited with 0")
         self.assert_row(self.judge(f"trap 'exit 1' TERM; touch c; {loop}", ready="c"), False, "exited with 1")
-        self.assert_row(self.judge(f"trap '' TERM; touch d; {loop}", ready="d"), "unknown", "ignored SIGTERM")
+        self.assert_row(
+            self.judge(f"trap '' TERM; touch d; {loop}", ready="d", patience=0), "unknown", "ignored SIGTERM"
+        )
 
     def test_no_descendant_survives(self):
         daemon = "trap '' TERM; while kill -0 $1; do sleep 0.1; done; echo $$ > p; mv p pid; exec sleep 600"
-        row = self.judge(f"(setsid sh -c {shlex.quote(daemon)} daemon $$ &)", ready="pid")
+        row = self.judge(f"(setsid sh -c {shlex.quote(daemon)} daemon $$ &)", ready="pid", patience=2)
         self.assert_row(row, True, "outlived the program")
         self.assertIsNone(start_of(int((self.directory / "pid").read_text())))
 
