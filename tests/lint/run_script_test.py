@@ -198,8 +198,10 @@ class Dependencies(Machine):
             self.assertEqual("quorated-controls" in self.calls, built)
 
     def test_the_harness_runs_in_the_callers_directory(self):
-        printed = self.shell('mkdir away; cd away; exec() { echo "$1 in $PWD."; }; source ../run jepsen test -- ./x')
-        self.assertIn(f"{self.home}/jepsen/run in {self.home}/away.", printed)
+        (self.home / "away").mkdir()
+        for words in ("jepsen test -- ./x", "jepsen lab", "lab"):
+            printed = self.shell(f'cd away; exec() {{ echo "$1 in $PWD."; }}; source ../run {words}')
+            self.assertIn(f"{self.home}/jepsen/run in {self.home}/away.", printed)
 
     def test_the_lab_builds_that_server_only_for_a_bug(self):
         for words, built in (
