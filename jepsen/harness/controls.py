@@ -47,7 +47,8 @@ RECIPES = {
                              "value_bytes": 64 << 10, "simulated": True, "by": ["failover"]},
     "never-gives-way": {"workload": "register", "nemeses": "mtu", "rate": 100, "hold": 9, "seconds": 16, "simulated": True,
                         "by": ["failover"]},
-    "port-never-races": {"workload": "reads", "nemeses": "hang-follower", "rate": 200, "simulated": True, "by": ["slow-reads"]},
+    "port-never-races": {"workload": "reads", "nemeses": "hang-follower", "read": plans.LEVELS, "rate": 200, "simulated": True,
+                         "by": ["slow-reads"]},
     "expired-view": {"workload": "all-features", "nemeses": "apply-pauses", "rate": 200, "simulated": True,
                      "by": ["answers", "states", "replicas", "verify"]},
     "early-sweep": {"workload": "etcd-transact", "nemeses": "none", "rate": 200, "simulated": True, "by": ["nodes", "verify"]},
@@ -68,7 +69,7 @@ RECIPES = {
     "follower-stops-applying": {"workload": "register", "nemeses": "isolate-leader", "simulated": True, "by": ["service"]},
     "expiry-stops": {"workload": "lock", "nemeses": "kill-leader", "simulated": True, "by": ["service"]},
     # In the workload's clients.
-    "no-races": {"workload": "reads", "nemeses": "followers", "rate": 200, "simulated": True, "by": ["slow-reads"]},
+    "no-races": {"workload": "reads", "nemeses": "followers", "read": plans.LEVELS, "rate": 200, "simulated": True, "by": ["slow-reads"]},
     "watcher-stays": {"workload": "watch", "nemeses": "isolate-leader", "hold": 14, "seconds": 24, "by": ["liveness"]},
     "stream-restarts": {"workload": "watch", "nemeses": "none", "by": ["watch"]},
     "stream-stalls": {"workload": "watch", "nemeses": "kill-leader", "by": ["liveness"]},

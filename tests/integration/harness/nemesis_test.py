@@ -119,6 +119,16 @@ class EveryNemesis(unittest.TestCase):
         self.assertEqual(self.links() | self.links("blackhole"), {pair for pair in self.network.state() if node in pair})
         self.puts_work()
 
+    def test_followers_spare_the_leader(self):
+        for seed, name in enumerate(nemesis.GROUPS["followers"]):
+            with self.subTest(name), mock.patch.object(self.cluster, "leader", return_value=self.cluster[1]):
+                self.assertIn(self.begin(name, seed).nodes, ([2], [3]))
+                slow = {pair for pair in self.network.state() if pair[1] == self.nodes[0].id and 0 not in pair}
+                self.assertEqual(self.links("slow"), slow if name == "lag-follower" else set())
+                self.assertEqual(self.nodes[0].paused, name == "pause-follower")
+                self.nemesis.stop()
+            self.heal()
+
     def test_halves(self):
         few = set(self.begin("halves").nodes)
         self.assertEqual(self.links(), {(a, b) for a, b in self.network.state() if (a in few) != (b in few)})
