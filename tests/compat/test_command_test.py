@@ -41,7 +41,8 @@ class TestCommand(ProgramTest):
 
     def test_the_fields_of_an_explanation(self) -> None:
         script, replay = "quorate get k; [ $? = 3 ]", ("--replay", "failed-read:1.0@get:k")
-        self.verdict(INCONCLUSIVE, script, *replay)
+        verdict = self.verdict(INCONCLUSIVE, script, *replay)
+        self.assertEqual((verdict["runs"]["stopped"], verdict["missed_faults"]), (1, 0))
         failure = self.verdict(FAILED, script, "--ci=false", *replay)["failure"]
         self.assertIn(" --ci=false ", failure["replay"])
         call = failure["calls"][0]

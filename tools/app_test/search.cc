@@ -231,7 +231,8 @@ SearchResult Search::Conclude() {
   for (Failure& failure : result_.failures)
     failure.looks_given_up =
         !runner_.limits().infers_give_ups && give_ups_.LooksGivenUp(failure.trial);
-  const bool is_incomplete = result_.was_interrupted || result_.needed_budget;
+  const bool is_incomplete =
+      result_.was_interrupted || result_.needed_budget || result_.has_unknown_sites;
   if (!result_.failures.empty()) {
     const bool has_faults = !result_.failures.front().faults.empty();
     result_.verdict = has_faults ? Verdict::kFailed : Verdict::kFailsWithoutFaults;

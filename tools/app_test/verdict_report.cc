@@ -157,8 +157,8 @@ std::string FormatFreshReads(const SearchResult& result) {
 
 std::string FormatEarlyEnd(const SearchResult& result) {
   if (result.was_interrupted) return "The search was interrupted.\n";
-  if (result.has_unknown_sites && !result.ran_out_of_time)
-    return "The program made too many calls. Only the sites of the later ones got faults.\n";
+  if (result.has_unknown_sites)
+    return "A run made too many calls to record their sites. Test a smaller part at a time.\n";
   if (!result.ran_out_of_time) return "";
   if (!result.needed_budget) return "The search ran out of time. Raise --budget to finish it.\n";
   const std::string text = result.coverage
@@ -244,9 +244,12 @@ std::string FormatCounts(const SearchResult& result) {
   return text + ".\n" + (faults.empty() ? "" : "Faults: " + faults + ".\n");
 }
 
+bool IsUnfinished(const SearchResult& result) {
+  return result.ran_out_of_time || result.was_interrupted || result.has_unknown_sites;
+}
+
 std::string ExplainInconclusive(const SearchResult& result) {
-  if (result.gave_up > 0 || result.ran_out_of_time || result.was_interrupted)
-    return FormatCounts(result);
+  if (result.gave_up > 0 || IsUnfinished(result)) return FormatCounts(result);
   if (result.saw_calls) return "none of the chosen faults applied to the program's calls.\n";
   return "no call arrived. The program must use the address in QUORATE_ENDPOINTS, QUORATE_HTTP or "
          "ETCDCTL_ENDPOINTS, without TLS. If its address is fixed, pass that as --client-addr, "
@@ -317,10 +320,6 @@ Json CoverageToJson(const SearchResult& result) {
           {"left", left}};
 }
 
-bool IsUnfinished(const SearchResult& result) {
-  return result.ran_out_of_time || result.was_interrupted || result.has_unknown_sites;
-}
-
 // What the first line adds to the verdict. Untried faults could not undo a failure.
 std::string FormatCaveats(const SearchResult& result) {
   std::string text;
@@ -363,6 +362,7 @@ Json VerdictToJson(const SearchResult& result, const std::vector<std::string>& a
             {"runs",
              {{"passed", result.passed},
               {"gave_up", result.gave_up},
+              {"stopped", result.stopped},
               {"without_faults", result.without_faults}}},
             {"faults", CountsToJson(ByFamily(result.injected))},
             {"shapes", CountsToJson(result.injected)},
@@ -374,6 +374,7 @@ Json VerdictToJson(const SearchResult& result, const std::vector<std::string>& a
             {"untested_leases", Json::array()},
             {"untested_reads", Json::array()},
             {"gave_up", Json::array()},
+            {"missed_faults", result.missed_faults},
             {"unfinished", IsUnfinished(result)},
             {"needed_budget",
              result.needed_budget ? Json(FormatDuration(*result.needed_budget)) : Json()}};

@@ -38,9 +38,9 @@ class Staleness {
   void RaiseAllFloors(std::uint64_t index);
 
   // If the keys have older versions that are allowed, `choose` may return a number that selects one
-  // of them. Otherwise the result is the oldest state that has the current versions, which leaves
-  // the most room for later reads. Without a result, the node itself must serve the read.
-  // `would_go_back` says that an earlier weak read has included the current versions.
+  // of them. Otherwise the result is the oldest state that has the current versions and does not go
+  // back, which leaves the most room for later reads. Without a result, the node itself must serve
+  // the read. `would_go_back` says that an earlier weak read has included the current versions.
   using Choose = std::function<std::optional<std::uint32_t>(bool would_go_back)>;
   std::optional<PastState> StateFor(const ReadCall& read, int endpoint, const Choose& choose);
 

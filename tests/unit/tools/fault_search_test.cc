@@ -286,6 +286,7 @@ TEST(FaultSearch, DroppedCallsLeaveTheSearchUnfinished) {
                                 store.run.calls.back().number = 300'000;
                                 return ProgramEnd();
                               }).Sweep();
+  EXPECT_EQ(result.verdict, Verdict::kInconclusive);
   EXPECT_TRUE(Headline(result).ends_with("unfinished.")) << Headline(result);
 }
 
