@@ -21,6 +21,7 @@ SECONDS = {
     "keys-never-expire": 15,
     "leader-stays": 15,
     "snapshot-keeps-old-members": 12,
+    "no-last-position": 12,
 }
 
 
