@@ -29,6 +29,7 @@ import preloading
 import simulated
 from failure_text import Exit
 from poller import Poller
+from installation import RUNTIME_VARIABLES
 from processes import BIN, DIE_WITH_PARENT, ROOT, spawn, start_of, undisturbed  # some of them for those who import this module
 
 ASKED_FOR = (0, -signal.SIGKILL, -signal.SIGTERM)  # exit codes
@@ -242,7 +243,8 @@ class Node:
             command = ((self.namespace.enter if self.namespace else []) + DIE_WITH_PARENT
                        + self.command(*(["--bootstrap"] if bootstrap else []), *(["--restore", str(backup)] if backup else [])))
             self.process = spawn(command, stdout=log, stderr=log, stdin=subprocess.DEVNULL,
-                                 env={"QUORATE_INSECURE": "true", **os.environ, **self.environment, **simulated.node_variables(self.machine, self.environment)})
+                                 env={"QUORATE_INSECURE": "true", **os.environ, **RUNTIME_VARIABLES, **self.environment,
+                                      **simulated.node_variables(self.machine, self.environment)})
         self.paused = False
 
     def note_crash(self):

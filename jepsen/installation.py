@@ -10,6 +10,8 @@ STORE = Path("store").absolute() if PACKAGED else ROOT / "store"
 COMMAND = "quorate-harness" if PACKAGED else "jepsen/run"
 LAUNCHER = COMMAND if PACKAGED else str(ROOT / COMMAND)  # works in any directory
 REBUILD = "reinstall the package quorate-harness" if PACKAGED else "run ./run build"
+# The preloaded libraries need the C++ runtime of the packages, which the programs of the previous release would not find.
+RUNTIME_VARIABLES = {"LD_LIBRARY_PATH": "/usr/lib/quorate/server"} if PACKAGED else {}
 
 
 def with_command(text: str) -> str:

@@ -62,6 +62,14 @@ function(move_pkg_config_file)
   file(WRITE ${stage}/client/usr/lib/${output}/pkgconfig/quorate.pc "${text}")
 endfunction()
 
+# Each of the two packages has its own copy of the runtime, so that it can be installed and upgraded alone.
+# The further arguments are other programs that use the same copy. All must already be stripped.
+function(bundle_runtime component name)
+  file(GLOB programs ${stage}/${component}/usr/bin/*)
+  run(packaging/bundle-runtime ${CPACK_QUORATE_COMPILER} ${stage}/${component} /usr/lib/quorate/${name}
+      ${stage}/${component}/usr/share/doc/quorate-${name}/gcc-runtime-notice ${programs} ${ARGN})
+endfunction()
+
 # The harness uses the server and the CLI of their own packages.
 function(finish_harness)
   set(home ${stage}/harness/usr/lib/quorate)
@@ -76,6 +84,7 @@ function(finish_harness)
   run(gzip -9nr ${stage}/harness/usr/share/man)
 endfunction()
 
+file(GLOB harness_programs ${stage}/harness/usr/lib/quorate/bin/*)
 add_manual_pages()
 finish_harness()
 move_pkg_config_file()
@@ -83,6 +92,8 @@ file(GLOB libraries ${stage}/client/usr/${CPACK_QUORATE_LIBDIR}/*.a)
 run(strip --strip-debug --enable-deterministic-archives --remove-section=.comment ${libraries})
 move_debug_symbols(server)
 move_debug_symbols(tool)
+bundle_runtime(server server ${harness_programs})
+bundle_runtime(tool client)
 foreach(component server tool client harness)
   add_changelogs(${component})
 endforeach()

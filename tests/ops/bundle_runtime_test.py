@@ -9,7 +9,7 @@ from pathlib import Path
 
 SCRIPT = Path(__file__).resolve().parents[2] / "packaging/bundle-runtime"
 COMPILER = sys.argv[1]
-# The function is in a shared library, which links the runtime itself, as RocksDB does.
+# The function is in a shared library, which links the runtime itself, as Protobuf does.
 LIBRARY = "int* Allocate() { return new int; }"
 PROGRAM = """
 #include <stdlib.h>

@@ -68,6 +68,15 @@ def check_with_lintian(packages):
     expect(tags <= {MISSING_LICENCE, NOT_IN_DEBIAN}, "lintian found more than the missing licence")
 
 
+def check_runtime(system):
+    """ldd reports a runtime that is too old, but its exit code does not."""
+    step("checking that each program finds a C++ runtime that is recent enough")
+    listing = system.run(
+        "sh", "-c", "ldd /usr/bin/quorate /usr/bin/quorated /usr/bin/quorate-[ic]* /usr/lib/quorate/bin/*"
+    )
+    expect("not found" not in listing, f"a library is missing or too old:\n{listing}")
+
+
 def check_manual_pages_and_unit(system):
     step("reading manual pages, and verifying the unit")
     system.apt("install", "man-db")
@@ -81,18 +90,22 @@ def check_manual_pages_and_unit(system):
 
 
 def check_library(system, package):
-    step("building a program with libquorate-dev")
-    system.apt("install", "g++", "pkgconf", *system.copy_in([package]))
+    step("building programs with libquorate-dev, and Debian's own compiler and CMake")
+    system.apt("install", "g++", "cmake", "make", "pkgconf", *system.copy_in([package]))
     system.copy_in((ROOT / "tests/install/project").iterdir())
     system.run("sh", "-c", "cd /tmp && g++ -std=c++20 hello.cc ask.cc -o hello $(pkg-config --cflags --libs quorate)")
     with temporary_node(system) as endpoint:
         answer = system.run("/tmp/hello", endpoint).strip()
     expect(answer == "ok", f"the program could not read from the server: {answer}")
+    system.run("cmake", "-S", "/tmp", "-B", "/tmp/build", "-DWAY=package")
+    system.run("cmake", "--build", "/tmp/build", "--target", "fixture")
+    system.run("/tmp/build/fixture")
 
 
 def check_harness(system, package):
     step("running a partition test and quorate test without a checkout")
     system.apt("install", *system.copy_in([package]))
+    check_runtime(system)
     script = "cd /tmp && quorate-harness test -w register -n partitions,kill --time 5 && ls store/latest/report.html"
     expect(
         "VALID: /tmp/store/" in run(*system.command("sh", "-c", script, user="quorate")),

@@ -12,6 +12,7 @@ from typing import Any
 from harness import BUG, HarnessError, Setting, USAGE
 from harness.plan import Plan
 from harness.simulation import launcher, tuning
+from installation import RUNTIME_VARIABLES
 
 FINDINGS = "findings.json"  # written by __main__.py
 INEXACT = "The simulation runs without namespaces, so a replay may differ. Exact replays need root or user namespaces."
@@ -78,9 +79,9 @@ def record(
             for line in log.read().splitlines():
                 tell(line)
 
-        ended = launcher.run(
-            ["-m", "harness.simulation", *plan.arguments()], chosen, directory, relay, plan.stop_at, root=root
-        )
+        arguments = ["-m", "harness.simulation", *plan.arguments()]
+        variables = RUNTIME_VARIABLES if plan.old else None
+        ended = launcher.run(arguments, chosen, directory, relay, plan.stop_at, variables=variables, root=root)
     if ended.code == errno.ENOSPC:
         raise OSError(errno.ENOSPC, os.strerror(errno.ENOSPC), str(directory))
     if ended.code != 0:
