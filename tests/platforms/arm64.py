@@ -4,6 +4,9 @@
 It needs Debian on x86-64. The arm64 libraries are unpacked into build/arm64/sysroot, and the machine's own package
 database is not changed. All files stay in build/arm64, so a second run is quick.
 
+Debian 12 and 13 have no cross compiler of GCC 16. Without one, the check runs in a fresh clone of HEAD on Debian unstable,
+like ./run platform distributions. That needs root, debootstrap and micromamba.
+
 Examples:
   ./run platform arm64
   ./run platform arm64 --jobs 1 sysroot build
@@ -16,16 +19,20 @@ import shlex
 import shutil
 import subprocess
 import sys
-from pathlib import Path
 
-ROOT = Path(__file__).resolve().parents[2]
+from distributions import Distribution, Machine, require_host_tools
+from packages_support import ROOT, Failure
+
 WORK = ROOT / "build/arm64"
 SYSROOT = WORK / "sysroot"
 BUILD = WORK / "build"
 
+COMPILER = "aarch64-linux-gnu-g++"
+OLDEST_GCC = 16
+
 # The Debian package of each program that runs on this machine.
 TOOLS = {
-    "aarch64-linux-gnu-g++": "g++-aarch64-linux-gnu",
+    COMPILER: "g++-aarch64-linux-gnu",
     "qemu-aarch64": "qemu-user",
     "protoc": "protobuf-compiler",
     "cmake": "cmake",
@@ -65,6 +72,23 @@ TEST_SELECTION = ["-L", "^(base|raft|log|state)$"]
 
 def run(*command, **options):
     subprocess.run([str(word) for word in command], check=True, **options)
+
+
+def has_recent_compiler():
+    version = subprocess.check_output([COMPILER, "-dumpversion"], text=True) if shutil.which(COMPILER) else "0"
+    return int(version.partition(".")[0]) >= OLDEST_GCC
+
+
+def check_on_unstable(arguments):
+    require_host_tools("arm64")
+    print(f"arm64: installing Debian unstable, because this machine has no {COMPILER} of GCC {OLDEST_GCC}", flush=True)
+    machine = Machine("arm64", Distribution((*TOOLS.values(), "ccache", "python3")))
+    try:
+        machine.install()
+        machine.run(shlex.join(["./run", "platform", "arm64", *arguments]))
+    except Failure as failure:
+        sys.exit(f"arm64: {failure}")
+    shutil.rmtree(machine.root)
 
 
 def require_tools():
@@ -179,6 +203,9 @@ def main():
     arguments = parser.parse_args()
     for step in set(arguments.steps) - set(STEPS):
         parser.error(f"unknown step '{step}': choose from {', '.join(STEPS)}")
+    if not has_recent_compiler():
+        check_on_unstable(sys.argv[1:])
+        return
     require_tools()
     for step in arguments.steps or STEPS:
         print(f"arm64: {step}", flush=True)

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Run ./run cluster and ./run test --all in a fresh clone of HEAD, with the conda-forge environment of environment.yml.
 
-It needs git, and micromamba, mamba or conda. It downloads about 330 MB, builds everything, and uses the ports of ./run cluster.
+It needs git, and micromamba, mamba or conda. It builds everything, and uses the ports of ./run cluster.
 A failed check keeps its clone in build/, so that a test can be repeated without another build.
 Examples:
   ./run platform conda

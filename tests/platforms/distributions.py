@@ -1,13 +1,13 @@
 #!/usr/bin/env python3
-"""Follows the README in a fresh clone of HEAD on newer systems: ./run cluster, ./run test and a simulated search.
+"""Follows the README in a fresh clone of HEAD on Debian unstable: ./run cluster, ./run test and a simulated search.
 
-  sid     Debian unstable, which stands for Fedora, Arch and the next Ubuntu
+  sid     with its own GCC and libraries, which stands for Fedora and Arch
   clang   the same with Clang, and only ./run cluster
-  ubuntu  Debian 13 with GCC 13 and Ubuntu's default flags, which stands for Ubuntu 24.04. An ordinary user with sudo runs
-          the commands, without user namespaces
+  ubuntu  the same GCC with Ubuntu's default flags. An ordinary user with sudo runs the commands, without user namespaces
 
-It needs root and debootstrap, and uses the ports of ./run cluster. Each system is installed in build/distributions, and stays
-there if its check fails. Its compiler cache always stays, so a second run is quicker.
+CMake comes from conda-forge, because that of Debian unstable is too old. The check needs root, debootstrap and micromamba,
+and uses the ports of ./run cluster. Each system is installed in build/distributions, and stays there if its check fails.
+Its compiler cache always stays, so a second run is quicker.
 
 Examples:
   ./run platform distributions
@@ -26,14 +26,13 @@ from packages_support import ROOT, Failure, System, expect, run, step
 
 WORK = ROOT / "build/distributions"
 SEARCH_TIME = "3m"
+CMAKE = "cmake=4.4"
 # Ubuntu builds these defaults into its GCC. Later flags override them, and fortification needs optimization.
 UBUNTU_COMPILER = """#!/bin/sh
 case " $* " in *" -O"[123sg]" "*) set -- -D_FORTIFY_SOURCE=3 "$@" ;; esac
-exec g++-13 -fcf-protection -fstack-clash-protection -fstack-protector-strong -Wformat -Wformat-security \\
+exec g++ -fcf-protection -fstack-clash-protection -fstack-protector-strong -Wformat -Wformat-security \\
   -Wl,-z,relro,-z,now,--as-needed "$@"
 """
-# As in Ubuntu, GCC 13 must link the newer libstdc++ that the system's libraries need. Debian gives it a copy of its own.
-UBUNTU_SETUP = "ln -sf /usr/lib/*/libstdc++.so.6 /usr/lib/gcc/*/13/libstdc++.so"
 # The root directory must be a mount point, or a simulation cannot create its namespaces. No mount outlives the command.
 MOUNT_AND_RUN = """set -e
 root=$1 cache=$2; shift 2
@@ -48,26 +47,24 @@ mount -t proc proc "$root/proc"
 
 @dataclass(frozen=True)
 class Distribution:
-    suite: str
     packages: tuple[str, ...] = ()  # ./run installs all others
     compiler: str = ""  # a script that replaces c++
     user: str = "root"
-    setup: str = "true"  # a command for root
     runs_tests: bool = True
 
 
 DISTRIBUTIONS = {
-    "sid": Distribution("sid"),
-    "clang": Distribution("sid", ("clang",), '#!/bin/sh\nexec clang++ "$@"\n', runs_tests=False),
-    "ubuntu": Distribution("trixie", ("g++-13", "binutils-gold", "sudo"), UBUNTU_COMPILER, "user", UBUNTU_SETUP),
+    "sid": Distribution(),
+    "clang": Distribution(("clang-22", "g++"), '#!/bin/sh\nexec clang++-22 "$@"\n', runs_tests=False),
+    "ubuntu": Distribution(("g++", "binutils-gold", "sudo"), UBUNTU_COMPILER, "user"),
 }
 
 
 class Machine:
-    """A new installation of a distribution, with a clone in the user's home directory."""
+    """A new installation of Debian unstable, with a clone in the user's home directory."""
 
-    def __init__(self, name):
-        self.distribution = DISTRIBUTIONS[name]
+    def __init__(self, name, distribution):
+        self.distribution = distribution
         self.root, self.cache = WORK / name, WORK / f"{name}-cache"
         self.home = "/root" if self.distribution.user == "root" else f"/home/{self.distribution.user}"
         self.clone = self.root / self.home.lstrip("/") / "quorate"
@@ -76,9 +73,9 @@ class Machine:
         user, compiler = self.distribution.user, self.root / "usr/local/bin/c++"
         shutil.rmtree(self.root, ignore_errors=True)
         self.cache.mkdir(parents=True, exist_ok=True)
-        system = System(self.root, suite=self.distribution.suite)
+        system = System(self.root, suite="sid")
         system.apt("install", *self.distribution.packages)  # from the lists that debootstrap has just read
-        system.run("sh", "-c", self.distribution.setup)
+        self.install_cmake()
         if self.distribution.compiler:
             compiler.write_text(self.distribution.compiler)
             compiler.chmod(0o755)
@@ -88,6 +85,12 @@ class Machine:
         (self.root / "var/cache/compiler").mkdir()
         run("git", "clone", "--quiet", "--no-hardlinks", ROOT, self.clone)
         run("chown", "--recursive", f"--reference={self.clone.parent}", self.clone, self.cache)
+
+    def install_cmake(self):
+        create = "micromamba create --yes --quiet --override-channels --channel conda-forge --always-copy"
+        run(*create.split(), "--prefix", self.root / "opt/cmake", "--relocate-prefix", "/opt/cmake", CMAKE)
+        for program in "cmake", "ctest":
+            (self.root / "usr/local/bin" / program).symlink_to(f"/opt/cmake/bin/{program}")
 
     def succeeds(self, script):
         """Runs a shell script in the clone. Its processes end with it."""
@@ -112,9 +115,16 @@ class Machine:
         expect(self.succeeds(script), f"`{script}` failed in {self.clone}")
 
 
+def require_host_tools(check_name):
+    if os.geteuid() != 0:
+        sys.exit(f"{check_name}: chroot needs root, so run this command with sudo")
+    if not (shutil.which("debootstrap") and shutil.which("micromamba")):
+        sys.exit(f"{check_name}: debootstrap and micromamba must be on PATH to install Debian unstable")
+
+
 def check(name):
     step(f"{name}: installing the system")
-    machine = Machine(name)
+    machine = Machine(name, DISTRIBUTIONS[name])
     machine.install()
     if machine.distribution.user != "root":  # Linux forbids them in a chroot.
         expect(not machine.succeeds("unshare --user true 2>/dev/null"), "the user can create a user namespace")
@@ -138,10 +148,7 @@ def main():
     names = parser.parse_args().names or list(DISTRIBUTIONS)
     for name in set(names) - set(DISTRIBUTIONS):
         parser.error(f"unknown system '{name}': choose from {', '.join(DISTRIBUTIONS)}")
-    if os.geteuid() != 0:
-        sys.exit("distributions: chroot needs root, so run this command with sudo")
-    if not shutil.which("debootstrap"):
-        sys.exit("distributions: install the missing tool with: apt-get install debootstrap")
+    require_host_tools("distributions")
     results = {}
     for name in names:
         try:

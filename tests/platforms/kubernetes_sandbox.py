@@ -2,17 +2,20 @@
 
 import ctypes
 import dataclasses
+import functools
 import os
+import re
 import shlex
 import shutil
 from contextlib import ExitStack
 from pathlib import Path
 
-from container_support import BIN, ROOT, run
+from container_support import BIN, run
 
 CLONE_NEWNET = 0x40000000
-# They replace the image. A build with conda-forge loads its libraries from the checkout.
-HOST_DIRECTORIES = ("/bin", "/lib", "/lib64", "/usr", "/dev", "/proc", "/sys", str(ROOT / "build/conda"))
+PROGRAMS = ("quorated", "quorate")
+# They replace the image.
+HOST_DIRECTORIES = ("/bin", "/lib", "/lib64", "/usr", "/dev", "/proc", "/sys")
 
 
 @dataclasses.dataclass(frozen=True)
@@ -53,8 +56,16 @@ NETWORKS = (
 def install_programs(directory: Path) -> None:
     """Copies the programs to a place that the pods' user can read."""
     directory.mkdir(mode=0o755)
-    for program in ("quorated", "quorate"):
+    for program in PROGRAMS:
         shutil.copy(BIN / program, directory)
+
+
+@functools.cache
+def library_directories() -> list[str]:
+    """Returns the other directories that the programs load libraries from, such as those of a compiler or of conda."""
+    listing = run("ldd", *(BIN / program for program in PROGRAMS)).stdout
+    directories = {Path(os.path.normpath(library)).parent for library in re.findall(r"=> (/.+) \(0x", listing)}
+    return sorted(str(path) for path in directories if not any(map(path.is_relative_to, HOST_DIRECTORIES)))
 
 
 class Sandbox:
@@ -65,6 +76,7 @@ class Sandbox:
         self.namespace = f"quorate-check-{os.getpid()}-{host}"
         (root / "etc").mkdir(parents=True)
         (root / "etc/nsswitch.conf").write_text("hosts: files\n")
+        shutil.copy("/etc/ld.so.cache", root / "etc")
         (root / "etc/host.conf").write_text("multi on\n")
         run("ip", "netns", "add", self.namespace)
         cleanup.callback(run, "ip", "netns", "delete", self.namespace)
@@ -81,7 +93,9 @@ class Sandbox:
 
     def command(self, mounts: dict[str, Path], user: str, environment: dict[str, str]) -> list[str]:
         """Returns the prefix of a command line that runs in the pod. The mounts are invisible outside that process."""
-        mounts = {path: Path(path) for path in HOST_DIRECTORIES if os.path.exists(path)} | mounts
+        mounts = {
+            path: Path(path) for path in (*HOST_DIRECTORIES, *library_directories()) if os.path.exists(path)
+        } | mounts
         steps = []
         for path, source in mounts.items():
             target = self.root / path.lstrip("/")
