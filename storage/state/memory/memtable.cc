@@ -168,21 +168,22 @@ Memtable::Version& Memtable::WritableVersion(std::string_view key, std::uint64_t
 void Memtable::Put(std::string_view key, std::uint64_t hash, raft::Index at,
                    std::optional<std::string_view> stored, raft::Index newest_view) {
   const std::string_view value = stored.value_or(std::string_view());
-  Version& version = WritableVersion(key, hash, value.size(), newest_view);
-  version.at = at;
-  version.size = stored ? static_cast<std::uint32_t>(value.size()) : Version::kDeleted;
-  if (!value.empty()) std::memcpy(&version + 1, value.data(), value.size());
+  // Through a reference, Clang would assume that no bytes follow the version.
+  Version* const version = &WritableVersion(key, hash, value.size(), newest_view);
+  version->at = at;
+  version->size = stored ? static_cast<std::uint32_t>(value.size()) : Version::kDeleted;
+  if (!value.empty()) std::memcpy(version + 1, value.data(), value.size());
 }
 
 void Memtable::PutShared(std::string_view key, std::uint64_t hash, raft::Index at,
                          const Bytes& stored, raft::Index newest_view) {
   const char* const data = shared_values_.emplace_back(stored).view().data();
   bytes_ += stored.size();
-  Version& version = WritableVersion(key, hash, sizeof(data), newest_view);
-  version.at = at;
-  version.size = static_cast<std::uint32_t>(stored.size());
-  version.capacity = 0;
-  std::memcpy(static_cast<void*>(&version + 1), &data, sizeof(data));
+  Version* const version = &WritableVersion(key, hash, sizeof(data), newest_view);
+  version->at = at;
+  version->size = static_cast<std::uint32_t>(stored.size());
+  version->capacity = 0;
+  std::memcpy(static_cast<void*>(version + 1), &data, sizeof(data));
 }
 
 const Memtable::Version* Memtable::Get(std::string_view key, raft::Index at) const {
