@@ -140,7 +140,7 @@ std::string FormatGiveUps(const SearchResult& result) {
   std::vector<std::string> lines;
   for (const auto& [site, runs] : GiveUpsBySite(result))
     lines.push_back(site + ": " + FormatKinds(runs));
-  const std::string text = FormatList("Runs that gave up, and checked nothing", lines);
+  std::string text = FormatList("Runs that gave up, and checked nothing", lines);
   if (result.stopped == 0) return text;
   return text + "If the program should handle every error, use --ci=false.\n";
 }
