@@ -228,7 +228,7 @@ def parser_of_all():
     seeds.add_argument("-w", "--workload", help="take turns between these comma-separated workloads (default: all that can be simulated)")
     seeds.add_argument("-n", "--nemesis", help="inject these comma-separated nemeses or groups (default: the seed chooses a few)")
     common(seeds, seeded=False)
-    seeds.set_defaults(nodes=None, read=None, time=None, rate=None)  # A search must know which options were given.
+    seeds.set_defaults(nodes=None, read=None, time=None, rate=None, hold=None)  # A search must know which options were given.
 
     demo = add("demo", help="run a 30-second demo")
     demo.add_argument("name", help="choose stale-read, last-contact, split-brain, slow-disk or clock-skew")
@@ -347,7 +347,7 @@ def test_plan(options):
         recipe = controls.RECIPES.get(options.control, {})
         options.nemesis = recipe.get("nemeses", usual or "none")
         if "hold" in recipe and not options.hold:
-            options.hold, options.time = recipe["hold"], max(options.time, recipe["seconds"])
+            options.hold, options.time = recipe["hold"], max(options.time, recipe.get("seconds", controls.ROUND))
     named = [word.strip() for word in options.nemesis.split(",")] if chosen else []  # what the user did not name may be left out
     program = None if options.program is None else Command.of(options.program)
     if not (options.workload or options.database or options.simulate or program):

@@ -22,6 +22,7 @@ from harness import (
     USAGE,
     VALID,
     command_line,
+    controls,
     plan as plans,
 )
 from harness.simulation import launcher, search
@@ -67,6 +68,12 @@ class Rotation(unittest.TestCase):
         early = {(plan.workload, *plan.nemeses) for plan in planned()[:10]}
         for test in (("reads", *nemesis.GROUPS["followers"]), ("register", "mtu"), ("register", "hang-leader")):
             self.assertIn(test, early)
+
+    def test_an_injected_bug_brings_its_faults(self):
+        for name, recipe in controls.RECIPES.items():
+            with self.subTest(name):
+                options = command_line.parse(["test", "--simulate", "-w", recipe["workload"], "--control", name])
+                self.assertEqual(command_line.test_plan(options)[0].hold, recipe.get("hold", 0))
 
     def test_recipes_name_what_exists(self):
         workloads = set(search.all_workloads())

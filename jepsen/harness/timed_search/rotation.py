@@ -50,9 +50,7 @@ class Rotation:
 
         The rotation never chooses an `unavailable` fault."""
         defaults = {"nemesis": "none", "network": "proxy" if "profile" in given else "virtual"}
-        # 0 is the default of --hold, which the user cannot pass.
-        self._given = {name: value for name, value in given.items() if (name, value) != ("hold", 0)}
-        self._make_plan = lambda options: make_plan(defaults | options)
+        self._given, self._make_plan = given, lambda options: make_plan(defaults | options)
         self.workloads = self._usable_workloads()
         self.faults: list[str] = (
             plans.parse_nemeses(given["nemesis"])
