@@ -4,16 +4,17 @@
 
 namespace quorate::etcd_api::watch {
 
-Hub::Pending Hub::ReadState(StateCallback done) {
+Hub::Pending Hub::ReadState(StateCallback done, std::uint64_t start) {
   auto callback = std::make_shared<const StateCallback>(std::move(done));
   state_readers_.push_back(callback);
+  oldest_start_ = std::min(oldest_start_, start);
   if (!reading_state_) StartStateRead();
   return callback;
 }
 
 void Hub::StartStateRead() {
   reading_state_ = true;
-  source_->ReadState(cancellation_,
+  source_->ReadState(cancellation_, std::exchange(oldest_start_, UINT64_MAX),
                      [weak = weak_from_this(), readers = std::exchange(state_readers_, {})](
                          const Result<ClusterState>& state) {
                        const auto self = weak.lock();

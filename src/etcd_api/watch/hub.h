@@ -43,8 +43,9 @@ class Hub : public std::enable_shared_from_this<Hub> {
   Hub(const Hub&) = delete;
   Hub& operator=(const Hub&) = delete;
 
-  // The state is the result of a strong read that starts after this call.
-  [[nodiscard]] Pending ReadState(StateCallback done);
+  // The state is the result of a strong read that starts after this call. `start` is the oldest
+  // start revision of the watches that the caller will create.
+  [[nodiscard]] Pending ReadState(StateCallback done, std::uint64_t start = UINT64_MAX);
   // These two reflect the latest state.
   const Permissions& permissions() const { return permissions_; }
   bool Allows(const Range& range) const { return ScopeOf(range) != nullptr; }
@@ -82,6 +83,7 @@ class Hub : public std::enable_shared_from_this<Hub> {
 
   bool reading_state_ = false;
   std::vector<std::weak_ptr<const StateCallback>> state_readers_;  // they wait for the next read
+  std::uint64_t oldest_start_ = UINT64_MAX;                        // of those readers
 };
 
 }  // namespace quorate::etcd_api::watch

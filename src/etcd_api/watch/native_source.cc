@@ -16,9 +16,6 @@ namespace {
 constexpr std::chrono::milliseconds kRetryPause{100};
 // After a failure of the local node, the client library chooses the node for this long.
 constexpr std::chrono::seconds kLocalNodePause{10};
-// How long a read of the state waits for the local node to reach the cluster's floor. After a wait
-// in vain, no read waits for kLocalNodePause.
-constexpr std::chrono::seconds kMaxFloorWait{1};
 // How long a rejected request is retried. A cancelled native watch counts against the user's quota
 // until its poll ends, and a rate limit delays a user for about a second.
 constexpr std::chrono::milliseconds kMaxWatchQuotaWait{1'500};
@@ -81,8 +78,9 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
         keys_(exchange.keys),
         bound_(bound) {}
 
-  void ReadState(const Cancellation& cancellation, StateCallback done) override {
-    AskForState({cancellation, std::move(done)});
+  void ReadState(const Cancellation& cancellation, std::uint64_t oldest_start,
+                 StateCallback done) override {
+    AskForState({cancellation, oldest_start, std::move(done)});
   }
 
   void NextPage(PageRequest request, PageCallback done) override {
@@ -94,6 +92,7 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
  private:
   struct StateRead {
     Cancellation cancellation;
+    std::uint64_t oldest_start = UINT64_MAX;
     StateCallback done;
     RejectedSince rejected_since{};
   };
@@ -116,14 +115,17 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
   }
 
   // Another node may have answered. Only the local state shows whether Compact has set that floor,
-  // and only once it has applied the entry that did.
+  // and only once it has applied the entry that did. That matters only to a watch that starts below
+  // the floor. After a wait has failed, no read waits for kLocalNodePause.
   void AwaitFloor(const HistoryPage& history, StateRead read) {
-    if (node_.floor() >= history.status.floor || Clock::now() < skip_floor_wait_until_)
+    if (std::max(node_.floor(), read.oldest_start) >= history.status.floor ||
+        Clock::now() < skip_floor_wait_until_) {
       return OnHistory(history, std::move(read));
+    }
     const auto options = ReadOptions()
                              .Level(AtLeast(history.position()))
                              .Node(node_.id)
-                             .Timeout(kMaxFloorWait)
+                             .Timeout(bound_ / 3)
                              .Cancellation(read.cancellation);
     user_->client.AsyncReadHistory(
         options, [self = shared_from_this(), history,

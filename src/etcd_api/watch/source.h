@@ -55,7 +55,9 @@ class Source {
 
   virtual ~Source() = default;
 
-  virtual void ReadState(const Cancellation& cancellation, StateCallback done) = 0;
+  // ClusterState::requested_floor may be outdated, unless the floor is above `oldest_start`.
+  virtual void ReadState(const Cancellation& cancellation, std::uint64_t oldest_start,
+                         StateCallback done) = 0;
   // A page may start below the floor, if a member still knows the changes or that there were none.
   // With kCompacted, Error::have is the first revision at which any watch can start.
   virtual void NextPage(PageRequest request, PageCallback done) = 0;

@@ -125,7 +125,8 @@ void Stream::ExecuteRequests() {
     if (failure_) return responder_.Abort(*failure_);
     if (covered_ == 0 && requests_.front().kind != pb::WatchRequest::kCancelRequest) {
       covered_ = requests_.size();
-      state_read_ = hub_->ReadState([this](const Result<ClusterState>& state) { OnState(state); });
+      state_read_ = hub_->ReadState([this](const Result<ClusterState>& state) { OnState(state); },
+                                    OldestStart());
       return;
     }
     Request request = std::move(requests_.front());
@@ -142,6 +143,14 @@ void Stream::ExecuteRequests() {
       responder_.ConfirmIfCompacted(request.spec.id);
     }
   }
+}
+
+std::uint64_t Stream::OldestStart() const {
+  std::uint64_t oldest = UINT64_MAX;
+  for (const Request& request : requests_) {
+    if (request.spec.interest.start != 0) oldest = std::min(oldest, request.spec.interest.start);
+  }
+  return oldest;
 }
 
 void Stream::OnState(const Result<ClusterState>& state) {

@@ -55,6 +55,8 @@ class Stream final : public Call::Listener, public std::enable_shared_from_this<
   void Schedule();
   void Run();
   void ExecuteRequests();
+  // Of the queued creations that name a start revision.
+  std::uint64_t OldestStart() const;
   void OnState(const Result<ClusterState>& state);
   void Create(Request request);
 

@@ -28,7 +28,8 @@ Result<T> Failure(ErrorCode code, std::uint64_t have = 0) {
 
 class FakeSource final : public watch::Source {
  public:
-  void ReadState(const Cancellation& /*cancellation*/, StateCallback done) override {
+  void ReadState(const Cancellation& /*cancellation*/, std::uint64_t /*oldest_start*/,
+                 StateCallback done) override {
     state_reads.push_back(std::move(done));
   }
   void NextPage(watch::PageRequest request, PageCallback done) override {
