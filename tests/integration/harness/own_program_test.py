@@ -264,7 +264,9 @@ class WithCluster(InDirectory):
         self.assertEqual(set(rows.values()), {True})
         self.assertLessEqual({"program", "strong", "service", "verify"}, set(rows))
         self.assertTrue(results["program"]["has_exact_times"])
-        self.assertIn('"clients":["program 0",', (self.directory / "out" / "report.html").read_text())
+        # The example has three clients. A lane is named after its first process, which depends on the order of their starts.
+        report = (self.directory / "out" / "report.html").read_text()
+        self.assertRegex(report.partition('"clients":')[2][:100], r'^\[("program \d+",){3}')
         return results, printed
 
     def test_the_example_is_valid(self):
