@@ -160,10 +160,11 @@ class SmallMemory(StagesTest):
         pause, deadline = (0.3, {"grpc-timeout": "60S"}) if sanitizers.ACTIVE else (0.1, {})
         node, client = self.cluster[1], self.grpc(window=1 << 28, metadata=deadline)
         client.call("Put", key="big", value=VALUE)
-        for call in [client.start("Range", {"x-request-id": f"get-{number}"}, key="big") for number in range(60)]:
+        gets = 90  # The memory and the socket hold over 50 replies, and the doctor needs several calls that waited.
+        for call in [client.start("Range", {"x-request-id": f"get-{number}"}, key="big") for number in range(gets)]:
             call.result()
             # The count includes the put. Pauses after the last call would use up the ten seconds that the doctor looks back.
-            if total(node, "quorate_etcd_call_duration_seconds_count") <= 60:
+            if total(node, "quorate_etcd_call_duration_seconds_count") <= gets:
                 time.sleep(pause)
         whole = total(node, "quorate_etcd_call_duration_seconds_sum")
         self.assertTrue(0.8 * whole < waited(node, operation="get") <= whole, (waited(node), whole))
