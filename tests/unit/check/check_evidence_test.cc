@@ -199,6 +199,10 @@ TEST(Evidence, IsCheckedRejectedOrReported) {
   const std::string write = Done("write", "1");
   const std::string header = R"({"format":"quorate-history-1","workload":"register"})"
                              "\n";
+  // Only a history that the harness recorded must have an end.
+  const std::string harness_header =
+      R"({"format":"quorate-history-1","workload":"register","args":["test"]})"
+      "\n";
   const std::string read = R"("client":0,"f":"read","invoked":5,"returned":6,"type":"ok"})";
   const std::pair<std::string, const char*> cases[] = {
       {Done("write", "nil", "5") + Done("read", "6"), "INVALID"},
@@ -224,7 +228,8 @@ TEST(Evidence, IsCheckedRejectedOrReported) {
       {Done("acquire", ":a") + Done("acquire", ":b"), "but the values of acquisitions"},
       {Done("read", "0") + write, "but the verdict assumes that registers start at 0"},
       {header + '{' + read, "has no \"op\""},
-      {header + R"({"op":1,)" + read, "without a result were skipped, and the history has no"},
+      {harness_header + R"({"op":1,)" + read,
+       "without a result were skipped, and the history has no"},
   };
   for (const auto& [text, expected] : cases) {
     const std::string summary = Checked(text);
