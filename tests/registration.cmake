@@ -7,7 +7,7 @@ set(QUORATE_BYTECODE PYTHONPYCACHEPREFIX=${CMAKE_BINARY_DIR}/bytecode)
 # A prefix for commands that only compute. They get the CPU time that the tests with real processes leave.
 set(QUORATE_LOW_PRIORITY nice -n 19)
 # In seconds. It includes the time in which other tests have the CPU.
-set(QUORATE_LOW_PRIORITY_TIMEOUT 1800)
+set(QUORATE_LOW_PRIORITY_TIMEOUT 3000)
 
 # The programs of every test with a cluster, and the further ones of a test that runs the harness.
 set(QUORATE_CLUSTER_PROGRAMS quorated quorate quorate-proxy quorate-hook quorate-dns-hook)
@@ -28,7 +28,7 @@ endfunction()
 function(quorate_quick_tests)
   set_property(TEST ${ARGN} APPEND PROPERTY LABELS quick)
   # The limit detects hangs. The longest of these tests compute for about a minute, and may get a twentieth of a core.
-  set_property(TEST ${ARGN} PROPERTY TIMEOUT 1800)
+  set_property(TEST ${ARGN} PROPERTY TIMEOUT 3000)
 endfunction()
 
 # quorate_virtual_test(NAME TARGET ARGUMENTS...): a program that runs on virtual time, where this machine can run a simulation.
