@@ -42,7 +42,7 @@ def read(path: Path) -> Evidence | None:
     if not path.is_file():
         return None
     with open(path, "rb") as file:
-        header = _parse(file.readline(MAX_LINE))
+        header = parse_row(file.readline(MAX_LINE))
         if header.get("format") != "quorate-history-1" or header.get("source"):
             return None
         reader = _Reader(Evidence(header))
@@ -74,7 +74,7 @@ class _Reader:
     def take(self, line: bytes) -> None:
         if line.startswith(b'{"sample"') or line.startswith(b'{"op"') and self.found.successful_writes >= ENOUGH_WRITES:
             return
-        row = _parse(line)
+        row = parse_row(line)
         if "op" in row:
             self._operation(row)
         elif "fault" in row and was_injected(row):
@@ -102,7 +102,8 @@ def listed(value: Any) -> list[Any]:
     return value if isinstance(value, list) else []
 
 
-def _parse(line: bytes) -> Json:
+def parse_row(line: bytes) -> Json:
+    """Returns an empty row for a damaged line."""
     try:
         row = json.loads(line)
     except (ValueError, RecursionError):

@@ -14,6 +14,7 @@ from harness import outcome
 from harness.program import clock
 from harness.program.run import HISTORY, Run
 from processes import BIN, DIE_WITH_PARENT, spawn
+from report.evidence import parse_row
 from report.history import MAX_LINE
 from report.program import FIRST_NUMBER, OPERATIONS
 
@@ -61,7 +62,7 @@ def _copy_as_external(path: Path, copy: Path) -> None:
     """The program does not know the faults. In Quorate's format, its errors would otherwise count as unexcused."""
     with open(path, "rb") as source, open(copy, "wb") as target:
         line = source.readline(MAX_LINE)
-        if (header := _parse(line)).get("format") == FORMAT:
+        if (header := parse_row(line)).get("format") == FORMAT:
             line = json.dumps(header | {"external": True}).encode() + b"\n"
         target.write(line)
         shutil.copyfileobj(source, target)
@@ -89,7 +90,7 @@ def _placement(run: Run, source: Path, is_converted: bool) -> clock.Placement:
 def _first_event_us(path: Path, converted: Path) -> int | None:
     """The conversion counts from the first event, so only the original has its time."""
     with open(converted, "rb") as lines:
-        if _parse(lines.readline()).get("clock") == "events":
+        if parse_row(lines.readline()).get("clock") == "events":
             return None
     return min((int(found[1]) // 1000 for found in EVENT_TIME.finditer(path.read_bytes())), default=0)
 
@@ -116,16 +117,8 @@ def _on_timeline(violation: Json, place: clock.Placement) -> Json:
 
 def _operations(path: Path) -> Iterator[Json]:
     with open(path, "rb") as lines:
-        yield from (row for row in map(_parse, lines) if isinstance(row.get("op"), int))
+        yield from (row for row in map(parse_row, lines) if isinstance(row.get("op"), int))
 
 
 def _times(operation: Json) -> dict[str, int]:
     return {name: operation[name] for name in ("invoked", "returned") if operation.get(name) is not None}
-
-
-def _parse(line: bytes) -> Json:
-    try:
-        row = json.loads(line)
-    except (ValueError, RecursionError):
-        return {}
-    return row if isinstance(row, dict) else {}
