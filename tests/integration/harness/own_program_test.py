@@ -256,12 +256,12 @@ class WithCluster(InDirectory):
 
     def run_example(self, code, *words):
         """`timeout` saves the wait for the harness's own SIGTERM."""
-        faults = ("--faults", "isolate-leader@1-5", "--time", "6")
-        program = ("timeout", "--preserve-status", "6", sys.executable, EXAMPLE, *words)
+        faults = ("--faults", "isolate-leader@1-5", "--time", "10")  # A stalled machine starts it late.
+        program = ("timeout", "--preserve-status", "10", sys.executable, EXAMPLE, *words)
         printed = self.harness(code, *self.LIGHT, *faults, "--", *program)
         results, rows = self.results()
         self.assertEqual(rows.pop("program-history"), code == VALID)
-        self.assertEqual(set(rows.values()), {True})
+        self.assertEqual(set(rows.values()), {True}, printed)
         self.assertLessEqual({"program", "strong", "service", "verify"}, set(rows))
         self.assertTrue(results["program"]["has_exact_times"])
         # The example has three clients. A lane is named after its first process, which depends on the order of their starts.
