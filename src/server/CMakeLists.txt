@@ -58,7 +58,7 @@ quorate_library(quorate_server
   metrics/etcd_families.cc metrics/family_builder.cc metrics/gateway_families.cc metrics/network_families.cc
   metrics/process_families.cc
   metrics/raft_families.cc metrics/request_families.cc metrics/state_families.cc metrics/storage_families.cc
-  metrics/heavy_hitters.cc metrics/memory_families.cc metrics/metrics_page.cc metrics/rejections.cc
+  metrics/conflict_tracker.cc metrics/heavy_hitters.cc metrics/memory_families.cc metrics/metrics_page.cc metrics/rejections.cc
   metrics/slow_request_detector.cc
   net/connection.cc net/descriptor_shortage.cc net/handshake_order.cc net/listener.cc net/loop.cc
   net/own_socket.cc net/socket_stats.cc net/transport_security.cc

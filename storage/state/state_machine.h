@@ -1,6 +1,7 @@
 // The replicated state machine: keys and values at exactly one position of the log. Reading order:
 //
 //   state_machine.h   this file: the interface that the replica uses
+//   failed_comparison.h  what a command reports about its first false comparison
 //   record.h          a key's value and metadata; stored_record.h encodes them
 //   readable_state.h  the interface through which commands and views read
 //   skip_limit.h      counts and limits the deleted rows that a read steps over
@@ -10,12 +11,12 @@
 //   history/          past versions of the keys under one prefix (history.h)
 //   ranges/           the parts of range transactions that change no state (range_shape.h)
 //   global/           the global prefixes, and the notices of their writes (written_keys.h)
-//   commands/         command execution, sessions, leases, TTL expiry and access control (execute.h)
-//   watch/            the recent changes, for watches (change_log.h)
-//   db/               the implementation on RocksDB: applying, flushing, compacting (database.h)
-//   values/           long values, which RocksDB stores apart from their keys (value_reference.h)
-//   memory/           the memtable and the record cache (memtable.h)
-//   env/              write throttling, and RocksDB's file systems and plug-ins (apply_throttle.h)
+//   commands/         command execution, sessions, leases, TTL expiry and access control
+//   (execute.h) watch/            the recent changes, for watches (change_log.h) db/ the
+//   implementation on RocksDB: applying, flushing, compacting (database.h) values/           long
+//   values, which RocksDB stores apart from their keys (value_reference.h) memory/           the
+//   memtable and the record cache (memtable.h) env/              write throttling, and RocksDB's
+//   file systems and plug-ins (apply_throttle.h)
 #pragma once
 
 #include <cstdint>
@@ -33,6 +34,7 @@
 #include "raft/snapshot.h"
 #include "storage/state/backup_record.h"
 #include "storage/state/engine_stats.h"
+#include "storage/state/failed_comparison.h"
 #include "storage/state/history_status.h"
 #include "storage/state/readable_state.h"
 #include "storage/state/record.h"
@@ -99,6 +101,7 @@ struct Applied {
   std::uint64_t have = 0;   // a number, as the outcome says
   raft::Position executed;  // of the entry that was executed: of this one, unless it is repeated
   std::string result;       // an encoded wire::WriteResult; empty: nothing to say
+  FailedComparisonPtr failed_comparison{};  // only with kDone and kCompareFailed; not stored
   // What the command read and wrote, whatever its outcome. For scheduling and quotas: not stored.
   Work work{};
   // The parts of its reads that have a lower price or none (commands/visit_pricer.h).

@@ -7,6 +7,7 @@
 //   rejections.h             the causes of rejected requests
 //   slow_request_detector.h  decides which requests count as slow
 //   heavy_hitters.h          finds the busiest clients and keys
+//   conflict_tracker.h       finds the key for which the most writers compete
 //
 // Metrics are plain integers. They are converted to Prometheus types only during a scrape.
 #pragma once
@@ -26,6 +27,7 @@
 #include "src/gateway/message/load.h"
 #include "src/node/read/read_path.h"
 #include "src/node/repair/repair_status.h"
+#include "src/server/metrics/conflict_tracker.h"
 #include "src/server/metrics/rejections.h"
 #include "src/server/protocol/operations.h"
 #include "src/server/protocol/stages.h"
@@ -96,6 +98,8 @@ struct Metrics {
   // Retried writes of a session that were answered with the stored result.
   std::uint64_t deduplicated_writes = 0;
   std::uint64_t deferred_writes = 0;
+  std::uint64_t failed_comparisons = 0;  // the writes that had one
+  ConflictTracker conflicts;             // since the last sample of the StatsHistory
   std::uint64_t write_rows = 0;  // read or written by the writes that this node proposed
   std::uint64_t max_idempotency_bytes = 0;
   // These four are copied from the state machine's counters.

@@ -38,6 +38,9 @@ void AddSessions(Families& all, const Metrics& metrics, const wire::NodeStatus& 
           "Write attempts that this leader repeated, because they or an earlier write of their "
           "sender exceeded an allowance",
           AsDouble(metrics.deferred_writes));
+  Counter(all, "quorate_failed_comparisons_total",
+          "Conditional writes with a false comparison that this node handled as the leader",
+          AsDouble(metrics.failed_comparisons));
   Counter(all, "quorate_repeated_writes_total",
           "Retried session writes that were deduplicated and answered with the result of an "
           "earlier attempt",

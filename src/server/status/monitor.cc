@@ -198,6 +198,7 @@ void Monitor::Sweep(raft::Duration loop_delay, const LoopStalls& stalls) {
                      deps_.service.request_log().top_load(), BootTime(), loop_delay, stalls,
                      !ForwardingFailure().empty(), deps_.transport.strangers()});
   });
+  deps_.metrics.conflicts.StartInterval();
   if (!recorded) deps_.log.Warn("statistics were not recorded", {{"reason", recorded.error()}});
 }
 

@@ -120,6 +120,19 @@ Json TopEntryPartJson(const HeavyHitters& all, bool operation) {
   return top;
 }
 
+void AddConflictFields(std::uint64_t failed_comparisons, const ConflictTracker& conflicts,
+                       Json& second) {
+  // An operator must be able to find this key, and many keys share their first kKeptNameBytes.
+  constexpr std::size_t kKeptKeyBytes = 128;
+  if (failed_comparisons > 0) second["failed_comparisons"] = failed_comparisons;
+  if (conflicts.total() == 0) return;
+  const ConflictTracker::Busiest busiest = conflicts.FindBusiest();
+  second["conflicts"] = {{"name", std::string(busiest.key.substr(0, kKeptKeyBytes))},
+                         {"count", busiest.conflicts},
+                         {"of", conflicts.total()},
+                         {"writers", busiest.writers}};
+}
+
 // Returns the causes of the rejections since `before`, each with its count and latest message.
 Json RejectionsJson(const decltype(Rejections::counts)& before, const Rejections& now,
                     std::uint64_t http_rejections, std::uint64_t etcd_rejections) {
@@ -271,6 +284,7 @@ StatsHistory::Totals StatsHistory::Sum(const Metrics& metrics) {
   totals.syncs = metrics.log_sync;
   totals.log_bytes = metrics.log_batch_bytes.sum;
   totals.leader_changes = metrics.leader_changes;
+  totals.failed_comparisons = metrics.failed_comparisons;
   totals.rejected =
       std::accumulate(metrics.refusals.begin(), metrics.refusals.end(), totals.rejected);
   totals.rejections = metrics.rejections.counts;
@@ -342,6 +356,8 @@ void StatsHistory::Record(const Sources& from) {
   if (status.history().enabled() || status.history().changes() > 0) {
     second["history"] = KeyHistoryJson(status.history());
   }
+  AddConflictFields(now.failed_comparisons - previous_.failed_comparisons, from.metrics.conflicts,
+                    second);
   AddCapacityFields(from.metrics, second);
   AddStrangers(from.strangers, second);
   if (from.metrics.joint_configuration) second["joint"] = true;

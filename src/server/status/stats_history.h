@@ -58,6 +58,7 @@ class StatsHistory {
     std::uint64_t slow = 0;
     std::uint64_t eventual_reads = 0;
     std::uint64_t leader_changes = 0;
+    std::uint64_t failed_comparisons = 0;
   };
   static Totals Sum(const Metrics& metrics);
 

@@ -476,6 +476,7 @@ Status ExecuteCommand(const wire::Command& command, KeySpace& unmetered, const B
                                 .history = beside.history.status(),
                                 .has_leases = !beside.leases.empty(),
                                 .copied_bytes = copied_bytes,
+                                .failed_comparison = applied.failed_comparison,
                                 .meter = allowance != 0 ? &meter : nullptr,
                                 .max_result_bytes = limits_result ? command.max_result_bytes() : 0};
   if (beside.global.IsAnnounced(command)) {
@@ -485,6 +486,9 @@ Status ExecuteCommand(const wire::Command& command, KeySpace& unmetered, const B
   }
   if (command.notice() != 0 && applied.outcome != Outcome::kDeferred) {
     beside.global.Close(command.notice(), keys);
+  }
+  if (applied.outcome != Outcome::kDone && applied.outcome != Outcome::kCompareFailed) {
+    applied.failed_comparison.reset();
   }
   const Work counted = keys.work();
   // A range transaction also visits its own staged writes.

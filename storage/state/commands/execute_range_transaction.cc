@@ -86,8 +86,9 @@ Checked<bool> RangeExecution::AllHold(const wire::RangeTransaction& transaction)
   bool all = true;
   for (const wire::RangeCompare& compare : transaction.compare()) {
     if (!all && !compare.has_number()) continue;
-    Checked<bool> holds = context_.pricer.Visit(
-        UsesValues(compare), [&] { return Evaluate(compare, reader_, known_versions_); });
+    Checked<bool> holds = context_.pricer.Visit(UsesValues(compare), [&] {
+      return Evaluate(compare, reader_, known_versions_, context_.failed_comparison);
+    });
     if (!holds) return holds;
     all = all && *holds;
   }

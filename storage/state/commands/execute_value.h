@@ -13,6 +13,7 @@
 #include "storage/state/commands/step_budget.h"
 #include "storage/state/commands/ttl_expiry.h"
 #include "storage/state/commands/visit_pricer.h"
+#include "storage/state/failed_comparison.h"
 #include "storage/state/key_space.h"
 #include "storage/state/ranges/command_parts.h"
 
@@ -33,6 +34,7 @@ struct MutationContext {
   const HistoryStatus& history;
   bool has_leases = false;       // any lease exists
   std::uint64_t& copied_bytes;   // of values that never reach the key space, which counts the rest
+  FailedComparisonPtr& failed_comparison;
   MeteredKeys* meter = nullptr;  // null if the command has no allowance
   std::uint64_t max_result_bytes = 0;  // 0: no limit
 
@@ -60,7 +62,8 @@ struct MutationContext {
   // The same command, working on `other` instead of `keys`. The caller checks the result's size.
   MutationContext With(KeySpace& other) const {
     return {other, ttl_expiry, leases,   visits,  pricer,     limits,       features,
-            index, session,    clock_us, history, has_leases, copied_bytes, meter};
+            index, session,    clock_us, history, has_leases, copied_bytes, failed_comparison,
+            meter};
   }
 };
 

@@ -40,12 +40,13 @@ bool NeedsVersions(const wire::RangeCompare& compare) {
 }
 
 Checked<bool> HoldsForEachRecord(const wire::RangeCompare& compare, const RangeReader& reader,
-                                 bool needs_history) {
+                                 bool needs_history, std::string& failed_key) {
   bool holds = compare.has_value() ? compare.or_absent() : HoldsForRecord(compare, {}, {});
   bool unknown = false;
   const auto test = [&](std::string_view key, const RecordHead& head, ValueView value) {
     unknown = needs_history && !reader.history().Covers(key);
     holds = !unknown && HoldsForRecord(compare, head, value);
+    if (!holds) failed_key = key;
     return holds;
   };
   QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), UsesValues(compare), std::cref(test)));
@@ -53,14 +54,16 @@ Checked<bool> HoldsForEachRecord(const wire::RangeCompare& compare, const RangeR
   return holds;
 }
 
-Checked<bool> HoldsForEachNumber(const wire::RangeCompare& compare, const RangeReader& reader) {
+Checked<bool> HoldsForEachNumber(const wire::RangeCompare& compare, const RangeReader& reader,
+                                 std::string& failed_key) {
   Checked<bool> holds = Related<std::int64_t>(0, compare.relation(), compare.number());
-  const auto test = [&](std::string_view /*key*/, const RecordHead& head, ValueView value) {
+  const auto test = [&](std::string_view key, const RecordHead& head, ValueView value) {
     if (const auto number = wire::ParseStoredNumber(value.text())) {
       holds = Related<std::int64_t>(*number, compare.relation(), compare.number());
     } else {
       holds = Checked<bool>(Refuse(Outcome::kNotANumber, head.mod_index));
     }
+    if (!holds.value_or(false)) failed_key = key;
     return holds.value_or(false);
   };
   QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), /*with_values=*/true, test));
@@ -82,8 +85,10 @@ Checked<bool> HoldsForCount(const wire::RangeCompare& compare, const RangeReader
 // only a small multiple of the shorter list.
 class ChangeSearch {
  public:
-  ChangeSearch(const wire::RangeCompare& compare, const RangeReader& reader)
+  ChangeSearch(const wire::RangeCompare& compare, const RangeReader& reader,
+               std::string& changed_key)
       : reader_(reader),
+        changed_key_(changed_key),
         range_(compare.range()),
         index_(compare.unchanged_since()),
         next_change_{index_ + 1} {}
@@ -104,6 +109,7 @@ class ChangeSearch {
     const auto test = [&](const PastKey& past) {
       changed_ = past.changed;
       QUORATE_INJECTED_BUG(kUnchangedMissesInserts) changed_ = changed_ && past.head.has_value();
+      if (changed_) changed_key_ = past.key;
       if (!changed_ && --step == 0) next_key.assign(past.key).push_back('\0');
       return !changed_ && step > 0;
     };
@@ -116,6 +122,7 @@ class ChangeSearch {
   Checked<> SearchChanges(std::size_t step) {
     const auto test = [&](ChangePosition at, std::string_view key) {
       changed_ = Contains(range_, key);
+      if (changed_) changed_key_ = key;
       next_change_ = {at.index, at.number + 1};
       return !changed_ && --step > 0;
     };
@@ -125,6 +132,7 @@ class ChangeSearch {
   }
 
   const RangeReader& reader_;
+  std::string& changed_key_;
   wire::KeyRange range_;  // without the keys that are known to be unchanged
   const raft::Index index_;
   ChangePosition next_change_;
@@ -132,20 +140,39 @@ class ChangeSearch {
   bool paused_ = false;  // the last step ended without an answer
 };
 
-}  // namespace
-
-Checked<bool> Evaluate(const wire::RangeCompare& compare, const RangeReader& reader,
-                       bool known_versions) {
+Checked<bool> HoldsForRange(const wire::RangeCompare& compare, const RangeReader& reader,
+                            bool known_versions, std::string& failed_key) {
   switch (compare.target_case()) {
     case wire::RangeCompare::kCount:
       return HoldsForCount(compare, reader);
     case wire::RangeCompare::kNumber:
-      return HoldsForEachNumber(compare, reader);
+      return HoldsForEachNumber(compare, reader, failed_key);
     case wire::RangeCompare::kUnchangedSince:
-      return ChangeSearch(compare, reader).IsUnchanged();
+      return ChangeSearch(compare, reader, failed_key).IsUnchanged();
     default:
-      return HoldsForEachRecord(compare, reader, known_versions && NeedsVersions(compare));
+      return HoldsForEachRecord(compare, reader, known_versions && NeedsVersions(compare),
+                                failed_key);
   }
+}
+
+// See FailedComparison::expected. The targets that a comparison does not have are 0.
+std::uint64_t ExpectedRevisionOf(const wire::RangeCompare& compare) {
+  if (compare.relation() != wire::Compare::EQUAL) return 0;
+  return compare.mod_index() + compare.version() + compare.unchanged_since();
+}
+
+}  // namespace
+
+Checked<bool> Evaluate(const wire::RangeCompare& compare, const RangeReader& reader,
+                       bool known_versions, FailedComparisonPtr& first_failure) {
+  std::string key;
+  Checked<bool> holds = HoldsForRange(compare, reader, known_versions, key);
+  if (holds && !*holds) {
+    const std::string& first = compare.range().first();
+    NoteFailedComparison(first_failure, first, key.empty() ? first : key,
+                         ExpectedRevisionOf(compare));
+  }
+  return holds;
 }
 
 }  // namespace quorate::storage

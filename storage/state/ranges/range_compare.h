@@ -2,6 +2,7 @@
 #pragma once
 
 #include "client/proto/wire.pb.h"
+#include "storage/state/failed_comparison.h"
 #include "storage/state/ranges/range_reader.h"
 
 namespace quorate::storage {
@@ -28,8 +29,8 @@ bool Related(const T& present, wire::Compare::Relation relation, const T& given)
 
 // Returns whether the comparison holds. It stops at the first key for which it does not. With
 // `known_versions` (feature::kKnownVersions), it refuses with kNoHistory at a key whose version or
-// create_index it needs and does not have.
+// create_index it needs and does not have. It notes a false comparison in `first_failure`.
 Checked<bool> Evaluate(const wire::RangeCompare& compare, const RangeReader& reader,
-                       bool known_versions);
+                       bool known_versions, FailedComparisonPtr& first_failure);
 
 }  // namespace quorate::storage
