@@ -46,6 +46,7 @@ Findings Diagnose(const Histories& nodes) {
                           FindLossyLinks,
                           FindFullLinks,
                           FindLargeRequests,
+                          FindContention,
                           FindHotClients,
                           FindStaleNodes,
                           FindUnreadyNodes,

@@ -20,6 +20,7 @@
 //   replication_rules.cc  links that carry heartbeats, but no entries
 //   slow_link_rules.cc  links that are slow, as opposed to long
 //   load_rules.cc       hot clients, hot keys and large requests
+//   contention_rules.cc  keys whose writers keep losing conflicts
 //   history_rules.cc    the removal of old versions, the size limit, and history that is off
 //   backup_rules.cc     overdue backups
 //   wait_rules.cc       calls that wait long in a gateway
@@ -89,6 +90,7 @@ void FindLossyLinks(const Histories& nodes, Findings& findings);
 void FindFullLinks(const Histories& nodes, Findings& findings);
 void FindStalledReplication(const Histories& nodes, Findings& findings);
 void FindLargeRequests(const Histories& nodes, Findings& findings);
+void FindContention(const Histories& nodes, Findings& findings);
 void FindHotClients(const Histories& nodes, Findings& findings);
 void FindStaleNodes(const Histories& nodes, Findings& findings);
 void FindClockSkew(const Histories& nodes, Findings& findings);

@@ -57,6 +57,7 @@ enum class Kind : std::uint8_t {
   // Load
   kLargeValues,
   kHugeScan,
+  kContention,
   kHotKey,
   kHotClient,
   kLongWaits,
