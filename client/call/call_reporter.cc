@@ -3,7 +3,9 @@
 #include <chrono>
 #include <cstdio>
 #include <string>
+#include <utility>
 
+#include "client/call/call_group.h"
 #include "client/types/errors.h"
 
 namespace quorate::internal {
@@ -24,16 +26,29 @@ void PrintException(std::string_view callback) {
   PrintWarning(DescribeCallbackFailure(callback));
 }
 
-void CallReporter::OnCallStarted(Call& call) const {
-  if (call.trace == nullptr && !call.persistent) call.trace = MakeCallTrace(options_.traceparent);
-  if (call.trace == nullptr || !call.trace->caller.sampled()) return;
-  if (options_.observer.on_span) call.trace->StartSpan();
+void CallReporter::StartSpanIfSampled(CallTrace* trace) const {
+  if (trace != nullptr && trace->caller.sampled() && options_.observer.on_span) trace->StartSpan();
 }
 
-void CallReporter::OnCallEnded(const Call& call, std::uint64_t node, const Error* error) const {
-  const Observer& observer = options_.observer;
+std::shared_ptr<CallGroup> CallReporter::StartGroup(std::string_view traceparent) const {
+  std::unique_ptr<CallTrace> trace = MakeCallTrace(traceparent);
+  if (trace == nullptr) trace = MakeCallTrace(options_.traceparent);
+  StartSpanIfSampled(trace.get());
+  return std::make_shared<CallGroup>(std::move(trace));
+}
+
+void CallReporter::OnCallStarted(Call& call) const {
+  if (call.group != nullptr) return;
+  if (call.trace == nullptr && !call.persistent) call.trace = MakeCallTrace(options_.traceparent);
+  StartSpanIfSampled(call.trace.get());
+}
+
+void CallReporter::OnCallEnded(const Call& call, std::uint64_t node, const Error* error,
+                               const Certificate* certificate) const {
+  if (certificate != nullptr && certificate->node == 0) certificate = nullptr;
+  if (call.group != nullptr) return call.group->OnCallEnded(call, node, certificate);
   const bool traced = call.trace != nullptr && call.trace->span != 0;
-  if ((!observer.on_call && !traced) || call.is(kRefreshMembers)) return;
+  if ((!options_.observer.on_call && !traced) || call.is(kRefreshMembers)) return;
   CallEvent event;
   event.operation = call.operation.name;
   event.level = call.read.level_name;
@@ -44,13 +59,19 @@ void CallReporter::OnCallEnded(const Call& call, std::uint64_t node, const Error
   }
   event.error = error;
   event.request_id = call.request_id;
+  if (certificate != nullptr) event.certificate = *certificate;
+  Report(event, call.trace.get());
+}
+
+void CallReporter::Report(const CallEvent& event, const CallTrace* trace) const {
+  const Observer& observer = options_.observer;
   try {
     if (observer.on_call) observer.on_call(event);
   } catch (...) {
     ReportException("Observer::on_call");
   }
   try {
-    if (traced) call.trace->EndSpan(event, observer.on_span);
+    if (trace != nullptr && trace->span != 0) trace->EndSpan(event, observer.on_span);
   } catch (...) {
     ReportException("Observer::on_span");
   }

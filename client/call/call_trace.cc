@@ -42,6 +42,12 @@ void CallTrace::RecordRefusal(std::uint64_t node, const Error& refusal) {
                       .detail = refusal.detail});
 }
 
+void CallTrace::AppendRefusals(const CallTrace& part) {
+  for (const CallSpan::Refusal& refusal : part.refusals) {
+    if (refusals.size() < kMaxRefusals) refusals.push_back(refusal);
+  }
+}
+
 void CallTrace::EndSpan(const CallEvent& call,
                         const std::function<void(const CallSpan&)>& on_span) const {
   on_span({.trace_id = FormatTraceId(caller),

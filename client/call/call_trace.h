@@ -28,6 +28,8 @@ struct CallTrace {
   void StartSpan();
   // Keeps the first 64 refusals, and only if the span was started.
   void RecordRefusal(std::uint64_t node, const Error& refusal);
+  // Adds the refusals of `part`, within the same limit.
+  void AppendRefusals(const CallTrace& part);
   // Passes the finished span to `on_span`.
   void EndSpan(const CallEvent& call, const std::function<void(const CallSpan&)>& on_span) const;
 };

@@ -150,7 +150,8 @@ class Core final : public std::enable_shared_from_this<Core>,
   // Removes a finished call from the scheduler and from its session's sequence.
   CallPtr Remove(Call& call, bool certainly_not_executed);
   // Releases the call's bytes and cancellations, and reports it. `node` is 0 if no reply named it.
-  void RecordEnd(Call& call, std::uint64_t node, const Error* error);
+  void RecordEnd(Call& call, std::uint64_t node, const Error* error,
+                 const Certificate* certificate = nullptr);
   void PostError(CallPtr call, Error error);
   void FailAttachedCalls(bool connections_stay);
   void Disconnect();

@@ -3,7 +3,8 @@
 // Reading order: composed_operation.h, whole_range.cc (ForEach, ScanAll), next_page.cc,
 // delete_all.cc, watch.cc, mirror.cc, update.cc, lock_keys.h, lock_queue.h, lock.cc,
 // lock_monitor.h, key_follower.h, election.cc, lease_keeper.cc, snapshot.h, key_ranges.h,
-// txn_attempt.h, transact.cc. blocking.h runs an operation on the calling thread.
+// txn_attempt.h, transact.cc. blocking.h runs an operation on the calling thread, and
+// operation_report.h shows one to observers as a single call.
 #pragma once
 
 #include <functional>
@@ -53,7 +54,16 @@ class ComposedOperation : public std::enable_shared_from_this<ComposedOperation<
  protected:
   // The first step.
   virtual void Start() = 0;
+  // Runs once however the operation ends, even after an exception, before the caller's handler.
+  virtual void OnComplete(Result<T>& /*result*/) {}
 
+  // Makes all later calls part of `group`, including those of inner operations.
+  void JoinGroup(std::shared_ptr<CallGroup> group) {
+    submit_ = [submit = std::move(submit_), group = std::move(group)](CallPtr call) {
+      call->group = group;
+      submit(std::move(call));
+    };
+  }
   // Must be the last action of a step, because `next` may run at once on another thread.
   template <typename Reply, typename Derived>
   void SubmitStep(CallPtr call, void (Derived::*next)(Result<Reply>)) {
@@ -90,6 +100,7 @@ class ComposedOperation : public std::enable_shared_from_this<ComposedOperation<
   }
   void Complete(Result<T> result) {
     step_finished_ = true;
+    OnComplete(result);
     CallWithoutScope(done_, std::move(result));
   }
 

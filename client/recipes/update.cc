@@ -8,11 +8,13 @@
 #include <string>
 #include <utility>
 
+#include "client/common/parse.h"
 #include "client/common/situation.h"
 #include "client/core/core.h"
 #include "client/operations/writes.h"
 #include "client/recipes/calls.h"
 #include "client/recipes/composed_operation.h"
+#include "client/recipes/operation_report.h"
 #include "client/retry/backoff.h"
 
 namespace quorate {
@@ -29,22 +31,29 @@ constexpr milliseconds kMinUpdateRetryTime{20};
 
 class UpdateOperation final : public ComposedOperation<UpdateReply> {
  public:
-  UpdateOperation(std::string_view key, UpdateFunction function, UpdateOptions options)
+  UpdateOperation(std::string_view key, UpdateFunction function, UpdateOptions options,
+                  const std::shared_ptr<Core>& core)
       : key_(key),
         function_(std::move(function)),
-        options_(SessionState::Unsubscribed(std::move(options))) {}
+        options_(SessionState::Unsubscribed(std::move(options))),
+        report_("update", core) {}
 
  private:
   void Start() override {
     deadline_ = Clock::now() + std::clamp(options_.timeout, milliseconds(0), kMaxTimeout);
+    report_.Start(options_.traceparent);
+    JoinGroup(report_.group());
     Read({});
+  }
+
+  void OnComplete(Result<UpdateReply>& result) override {
+    report_.Finish(attempts_, result ? nullptr : &result.error());
   }
 
   void Read(milliseconds delay) {
     attempt_started_ = Clock::now() + delay;
-    CallPtr read = Calls::MakeGet(key_, {.timeout = CallTimeout(),
-                                         .cancellation = options_.cancellation,
-                                         .traceparent = options_.traceparent});
+    CallPtr read =
+        Calls::MakeGet(key_, {.timeout = CallTimeout(), .cancellation = options_.cancellation});
     read->delay = delay;
     SubmitStep(std::move(read), &UpdateOperation::OnRead);
   }
@@ -77,8 +86,7 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
   void Write() {
     WriteOptions options{.timeout = CallTimeout(),
                          .session = options_.session,
-                         .cancellation = options_.cancellation,
-                         .traceparent = options_.traceparent};
+                         .cancellation = options_.cancellation};
     if (next_.kind == NewValue::Kind::kDelete) {
       const Transaction remove{.when = {Compare::Revision(key_, Relation::kEqual, revision_)},
                                .then = {Change::Delete(key_)}};
@@ -114,12 +122,12 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
 
   void OnReplaced(Result<RangeTransactionReply> reply) {
     if (!reply) return OnWriteFailed(std::move(reply.error()));
-    reply->succeeded ? OnWritten(std::move(reply->write)) : OnConflict();
+    reply->succeeded ? OnWritten(std::move(reply->write)) : OnFalseComparison();
   }
 
   void OnDeleted(Result<TransactionReply> reply) {
     if (!reply) return OnWriteFailed(std::move(reply.error()));
-    if (!reply->succeeded) return OnConflict();
+    if (!reply->succeeded) return OnFalseComparison();
     Complete(UpdateReply{.changed = true, .attempts = attempts_, .token = reply->write.token});
   }
 
@@ -146,6 +154,13 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
     Fail({});
   }
 
+  // Unlike a failed compare-and-set, this is not yet among the span's refusals.
+  void OnFalseComparison() {
+    report_.group()->RecordConflict(MakeError(ErrorCode::kCompareFailed, ErrorClass::kNotExecuted,
+                                              "another client changed the key " + Quoted(key_)));
+    OnConflict();
+  }
+
   void OnConflict() {
     const milliseconds delay =
         BackOff(kFirstUpdateBackoff, kMaxUpdateBackoff, attempts_, ThreadRandom());
@@ -155,7 +170,8 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
       return Read(delay);
     }
     Fail(MakeError(ErrorCode::kCompareFailed, ErrorClass::kNotExecuted,
-                   "other clients changed the key during each of " + std::to_string(attempts_) +
+                   "other clients changed the key " + Quoted(key_) + " during each of " +
+                       std::to_string(attempts_) +
                        " attempts to update it: retry, or allow a longer timeout"));
   }
 
@@ -170,6 +186,7 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
   const std::string key_;
   const UpdateFunction function_;
   const UpdateOptions options_;
+  OperationReport report_;
   TimePoint deadline_;
 
   int attempts_ = 0;
@@ -190,7 +207,8 @@ internal::ComposedOperationPtr<UpdateReply> AsyncCalls::MakeUpdate(std::string_v
                                                                    const UpdateOptions& o) const {
   UpdateOptions options = o;
   if (o.timeout.count() == 0) options.timeout = core_->default_timeout();
-  return std::make_shared<internal::UpdateOperation>(key, std::move(function), std::move(options));
+  return std::make_shared<internal::UpdateOperation>(key, std::move(function), std::move(options),
+                                                     core_);
 }
 
 }  // namespace quorate

@@ -13,10 +13,12 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "quorate/certificate.h"
 #include "quorate/result.h"
 
 namespace quorate {
@@ -43,7 +45,8 @@ class Cancellation {
 
 // Watching a client.
 
-// One call that has ended.
+// One call that has ended. A whole Transact() or Update() is one call, with the attempts of its
+// reply, and the node and the certificate of its last request.
 struct CallEvent {
   std::string_view operation;  // "put", "get", ...
   std::string_view level;      // of a read, without parameters: "strong-local", "bounded"
@@ -53,6 +56,8 @@ struct CallEvent {
   const Error* error = nullptr;  // null: success
   // The caller's, or the one that was made for it: its name in the nodes' logs.
   std::string_view request_id{};
+  // Of a successful read or write. Its `age` tells how stale a read can be.
+  std::optional<Certificate> certificate{};
 };
 
 // Null, or what is wrong with a W3C traceparent, to be put behind the text. Calls ignore such a
