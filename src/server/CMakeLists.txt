@@ -86,11 +86,12 @@ quorate_library(quorate_server
   net/client_certificates.cc status/certificate_report.cc
   startup/force_new_cluster.cc startup/join.cc startup/listeners.cc startup/mistakes.cc startup/peer_routes.cc startup/recovery.cc
   startup/disk_checks.cc startup/first_index.cc startup/join_responder.cc
-  status/gateway_sampler.cc status/key_count_worker.cc status/restart_log.cc status/stall_meter.cc
+  status/gateway_sampler.cc status/key_count_worker.cc status/restart_log.cc
   status/monitor.cc status/replica_verifier.cc status/role_reporter.cc status/stats_history.cc status/status.cc
   tracing/collector_url.cc tracing/otlp_exporter.cc tracing/read_index_log.cc tracing/request_log.cc tracing/request_spans.cc
+  tracing/blocker_log.cc tracing/request_lines.cc tracing/request_record.cc tracing/request_store.cc
   tracing/gateway_call.cc tracing/resource.cc tracing/retry_after.cc tracing/span_queue.cc tracing/tracer.cc
-  util/log_output.cc util/logger.cc util/watchdog.cc util/worker.cc
+  util/log_output.cc util/logger.cc util/stall_meter.cc util/watchdog.cc util/worker.cc
   watch/watch_schedule.cc watch/watch_set.cc
   ${OTLP_PB}.cc ${OTLP_PB}.h
   HEADERS <boost/asio/io_context.hpp> <boost/asio/ip/tcp.hpp> <boost/asio/steady_timer.hpp> <boost/asio/write.hpp>

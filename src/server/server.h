@@ -56,9 +56,9 @@
 #include "src/server/status/replica_verifier.h"
 #include "src/server/status/restart_log.h"
 #include "src/server/status/role_reporter.h"
-#include "src/server/status/stall_meter.h"
 #include "src/server/tracing/tracer.h"
 #include "src/server/util/logger.h"
+#include "src/server/util/stall_meter.h"
 
 namespace quorate::server {
 

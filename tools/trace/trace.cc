@@ -1,7 +1,8 @@
-// quorate trace: shows the latency breakdown of one request across all nodes.
+// quorate trace: lists slow and failed requests, and shows the latency of one across all nodes.
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <cstring>
 #include <ctime>
 #include <memory>
 #include <string>
@@ -9,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "src/format/request_filter.h"
 #include "src/format/request_groups.h"
 #include "tools/common/command.h"
 #include "tools/common/node_documents.h"
@@ -54,6 +56,24 @@ std::vector<Json> RecordsOf(const std::vector<NodeDocument>& documents) {
   std::ranges::stable_sort(
       records, {}, [](const Json& record) { return record.value("at_ms", std::int64_t{0}); });
   return records;
+}
+
+// The work that the request waited for, or an empty string.
+std::string DescribeBlocker(const Json& record) {
+  if (!record.contains("behind")) return "";
+  const std::string key = EscapedField(record.value("blocker", Json::object()), "key");
+  return "behind " + EscapedField(record, "behind") + (key.empty() ? "" : ", key \"" + key + "\"");
+}
+
+// Explains the stages whose names do not show the cause.
+void PrintCauses(const Json& record) {
+  if (const double us = record.value("stages_us", Json::object()).value("stall", 0.0); us > 0) {
+    std::printf("  the node stood still for %s, and the request waited for up to that long\n",
+                FormatMs(us).c_str());
+  }
+  if (const std::string blocker = DescribeBlocker(record); !blocker.empty()) {
+    std::printf("  waited %s\n", blocker.c_str());
+  }
 }
 
 void PrintStages(const Json& record) {
@@ -105,12 +125,12 @@ void PrintConfirmation(const Json& record) {
 
 void PrintRequest(const Json& record, const std::vector<NodeDocument>& entries) {
   if (record.contains("asked_by")) return PrintConfirmation(record);
-  const std::uint64_t index = record.value("index", std::uint64_t{0});
-  const std::string origin =
-      record.contains("port")
-          ? "as a whole call on the " + EscapedField(record, "port") + " port of"
-          : "by " + EscapedField(record, "client") + ", " + EscapedField(record, "consistency") +
-                " through";
+  std::string origin =
+      record.contains("user") ? "of user " + EscapedField(record, "user") + " " : "";
+  origin += record.contains("port")
+                ? "as a whole call on the " + EscapedField(record, "port") + " port of"
+                : "by " + EscapedField(record, "client") + ", " +
+                      EscapedField(record, "consistency") + " through";
   std::printf("%s%s \"%s\" %s node %lu, answered at %s after %s%s\n",
               Colour(STDOUT_FILENO, "1").c_str(), EscapedField(record, "operation").c_str(),
               EscapedField(record, "key").c_str(), origin.c_str(),
@@ -125,8 +145,9 @@ void PrintRequest(const Json& record, const std::vector<NodeDocument>& entries) 
     std::printf("  trace id %s\n", EscapedField(record, "trace_id").c_str());
   }
   PrintStages(record);
-  if (index == 0) return;
-  std::printf("  log entry %lu:\n", index);
+  PrintCauses(record);
+  if (entries.empty()) return;
+  std::printf("  log entry %lu:\n", record.value("index", std::uint64_t{0}));
   PrintDisks(entries, record);
 }
 
@@ -155,34 +176,49 @@ std::string FormatCauses(const RequestGroup& group) {
   return text;
 }
 
+// The width of a column, including its heading.
+template <typename Format>
+int WidthOf(const std::vector<RequestGroup>& groups, std::size_t heading, const Format& format) {
+  for (const RequestGroup& group : groups) heading = std::max(heading, format(group).size());
+  return static_cast<int>(heading);
+}
+
 // Prints one row per request id, with the time of its last attempt and the latency of its slowest.
-void PrintList(const std::vector<Json>& records) {
+void PrintList(const std::vector<Json>& records, bool is_filtered) {
   if (records.empty()) {
-    std::printf("no slow, timed-out or rejected requests are recorded\n");
+    std::printf("no slow, timed-out or rejected requests %s\n",
+                is_filtered ? "match the filters" : "are recorded");
     return;
   }
   std::vector<RequestGroup> groups = GroupByRequestId(records);
   if (groups.size() > kMaxListedRequests) {
     groups.erase(groups.begin(), groups.end() - static_cast<std::ptrdiff_t>(kMaxListedRequests));
   }
-  int cause_width = 8;
-  for (const RequestGroup& group : groups) {
-    cause_width = std::max(cause_width, static_cast<int>(FormatCauses(group).size()));
-  }
-  std::printf("%-12s %5s  %-16s %-12s %10s %8s  %-*s %s\n", "TIME (UTC)", "NODE", "REQUEST",
-              "OPERATION", "TOOK", "ATTEMPTS", cause_width, "BECAUSE", "KEY");
+  // The column is omitted if there are no users.
+  const auto user_of = [](const RequestGroup& group) {
+    const std::string user = EscapedField(group.slowest(), "user");
+    return user.empty() ? user : user + " ";
+  };
+  const char* const user_heading = WidthOf(groups, 0, user_of) > 0 ? "USER " : "";
+  const int user_width = WidthOf(groups, std::strlen(user_heading), user_of);
+  const int cause_width = WidthOf(groups, std::strlen("BECAUSE "), FormatCauses);
+  std::printf("%-12s %5s  %-16s %-*s%-12s %10s %8s  %-*s %s\n", "TIME (UTC)", "NODE", "REQUEST",
+              user_width, user_heading, "OPERATION", "TOOK", "ATTEMPTS", cause_width, "BECAUSE",
+              "KEY");
   for (const RequestGroup& group : groups) {
     const Json& slowest = group.slowest();
     std::string nodes;
     for (const std::uint64_t node : group.nodes) {
       nodes += (nodes.empty() ? "" : ",") + std::to_string(node);
     }
-    std::printf("%-12s %5s  %-16s %-12s %10s %8lu  %-*s %s\n",
+    const std::string blocker = DescribeBlocker(slowest);
+    std::printf("%-12s %5s  %-16s %-*s%-12s %10s %8lu  %-*s %s%s%s\n",
                 TimeOfDay(group.records.back().value("at_ms", std::int64_t{0})).c_str(),
-                nodes.c_str(), EscapedField(slowest, "request_id").c_str(),
-                EscapedField(slowest, "operation").c_str(),
+                nodes.c_str(), EscapedField(slowest, "request_id").c_str(), user_width,
+                user_of(group).c_str(), EscapedField(slowest, "operation").c_str(),
                 FormatMs(slowest.value("took_us", 0.0)).c_str(), group.attempts, cause_width,
-                FormatCauses(group).c_str(), EscapedField(slowest, "key").c_str());
+                FormatCauses(group).c_str(), EscapedField(slowest, "key").c_str(),
+                blocker.empty() ? "" : "  ", blocker.c_str());
   }
 }
 
@@ -195,25 +231,38 @@ void PrintNodeErrors(const std::vector<NodeDocument>& documents) {
   }
 }
 
-ExitCode Trace(const Settings& settings, const std::string& request_id) {
+// Whether a node has limited its reply to the caller's own requests.
+bool IsRestricted(const std::vector<NodeDocument>& documents) {
+  return std::ranges::any_of(
+      documents, [](const NodeDocument& node) { return node.document.contains("only_user"); });
+}
+
+ExitCode Trace(const Settings& settings, const RequestFilter& filter) {
+  const std::string& request_id = filter.id;
+  if (filter.key_prefix.size() > kTracedKeyBytes) {
+    PrintError("nodes record only the first " + std::to_string(kTracedKeyBytes) +
+               " bytes of a key, so the rest of --prefix is not compared");
+  }
   Client client(settings.client_options());
   const std::vector<NodeReport> nodes = AskEverybody(client, settings.endpoints);
   const std::vector<NodeDocument> documents =
-      FetchNodeDocuments(client, nodes, request_id.empty() ? "requests" : "requests/" + request_id);
+      FetchNodeDocuments(client, nodes, DocumentNameOf(filter));
   std::vector<Json> records = RecordsOf(documents);
-  if (!settings.json) PrintNodeErrors(documents);
-  const bool all_unreachable = std::ranges::all_of(
+  const bool all_failed = std::ranges::all_of(
       documents, [](const NodeDocument& node) { return node.document.is_null(); });
-  if (all_unreachable) return kExitCannotConnect;
+  if (!settings.json || all_failed) PrintNodeErrors(documents);
+  if (all_failed) return kExitCannotConnect;
+  const bool is_restricted = IsRestricted(documents);
   if (request_id.empty() && !settings.json) {
-    PrintList(records);
+    PrintList(records, filter != RequestFilter());
+    if (is_restricted) PrintError("only an administrator also sees the requests of other users");
     return kExitOk;
   }
   for (std::size_t i = 0; i < records.size(); ++i) {
     Json& record = records[i];
     const std::uint64_t index = record.value("index", std::uint64_t{0});
     std::vector<NodeDocument> entries;
-    if (index != 0 && !request_id.empty()) {
+    if (index != 0 && !request_id.empty() && !is_restricted) {
       entries = FetchNodeDocuments(client, nodes, "entries/" + std::to_string(index));
     }
     if (!settings.json) {
@@ -231,7 +280,8 @@ ExitCode Trace(const Settings& settings, const std::string& request_id) {
   if (!records.empty() || request_id.empty()) return kExitOk;
   if (!settings.json) {
     PrintError("no node has a record of request " + Escape(request_id) +
-               ". Each node keeps the last 1,000 slow, timed-out or rejected requests, the last "
+               (is_restricted ? " by this user" : "") +
+               ". Each node keeps 2,000 slow, timed-out or rejected requests, the last "
                "1,000 that were first on their connection, and a short-lived sample of the rest");
   }
   return kExitNotFound;
@@ -240,25 +290,51 @@ ExitCode Trace(const Settings& settings, const std::string& request_id) {
 }  // namespace
 
 Command AddTrace(Syntax app) {
-  const auto request_id = std::make_shared<std::string>();
+  struct Arguments {
+    RequestFilter filter;
+    std::string slower_than;
+  };
+  const auto arguments = std::make_shared<Arguments>();
   Syntax trace = app.Subcommand("trace", "Show the latency of a request by stage");
-  trace
-      .Option("request", *request_id,
+  const Argument request =
+      trace
+          .Option(
+              "request", arguments->filter.id,
               "Request id from an error or a log, or an OpenTelemetry trace id. Omit it to list "
               "recent slow, timed-out and rejected requests, one row per request id")
+          .NotInConfig();
+  trace.Option("--by", arguments->filter.user, "List only the requests of this user")
+      .Excludes(request)
+      .NotInConfig();
+  trace
+      .Option("--prefix", arguments->filter.key_prefix,
+              "List only the requests whose first key has this prefix")
+      .Excludes(request)
+      .NotInConfig();
+  trace
+      .Option("--slower-than", arguments->slower_than,
+              "List only the requests that took at least this long")
+      .Duration(std::chrono::seconds(0), std::chrono::hours(1))
+      .Excludes(request)
       .NotInConfig();
   trace.Footer(
+      "With access control, a user who is not an administrator sees only their own requests.\n"
       "Write stages: global (the wait of a global prefix), queue (waiting to enter the log), "
       "sync (local fsync), quorum (replication), apply.\n"
       "Read stages: confirm (leader confirmation), apply, read (storage).\n"
       "Stages of a delayed HTTP or etcd call: gateway (waiting for a turn), memory (waiting for "
       "memory), serve (the rest).\n"
-      "Exit: 0 found, 3 no node has a record of the request, 6 no node is reachable.\n"
+      "Any request may have the stage stall, in which the node stood still.\n"
+      "Exit: 0 found, 3 no node has a record of the request, 6 no node has answered.\n"
       "Examples:\n"
       "  quorate trace\n"
+      "  quorate trace --by shop --prefix shop/cart/ --slower-than 200ms\n"
       "  quorate trace 7d2mx-6jq");
-  return {.syntax = trace, .run = [request_id](const Settings& settings, Interrupt&) {
-            return Trace(settings, *request_id);
+  return {.syntax = trace, .run = [arguments](const Settings& settings, Interrupt&) {
+            if (const auto least = ParseDuration(arguments->slower_than)) {
+              arguments->filter.min_duration = *least;
+            }
+            return Trace(settings, arguments->filter);
           }};
 }
 

@@ -20,7 +20,7 @@ class ShortText {
   std::string_view view() const { return {bytes_.data(), size_}; }
 
  private:
-  std::array<char, 64> bytes_{};  // the limit of a request id and of a traceparent
+  std::array<char, 64> bytes_{};  // the limit of a request id, a user name and a traceparent
   std::size_t size_ = 0;
 };
 
@@ -31,10 +31,12 @@ struct CallReport {
   std::string_view port{};       // a literal: "http" or "etcd"
   std::string_view operation{};  // a literal: the name of the nearest native operation
   ShortText request_id{};
+  ShortText user{};  // empty unless the credentials are known to be valid
   ShortText key{};
   ShortText traceparent{};
   Waits::Clock::time_point arrived{};
   Waits::Clock::time_point ended{};
+  Waits::Clock::time_point previous_ended{};  // the connection's latest reply before the arrival
   Waits waits{};
   Outcome outcome = Outcome::kAnswered;
   bool is_open_ended = false;  // a lock or a stream, which lasts as long as clients make it
@@ -45,6 +47,16 @@ class CallInbox {
  public:
   // Further reports are dropped, which keeps the inbox near 1 MiB while its reader is stalled.
   static constexpr std::size_t kCapacity = 4'096;
+
+  // The node announces a period in which it is not recovering from a stall, and keeps extending it.
+  // A call that arrives at another time may have waited unread, so it is reported.
+  void SetCalmPeriod(Waits::Clock::time_point from, Waits::Clock::time_point until) {
+    calm_from_ = from;
+    calm_until_ = until;
+  }
+  bool IsCalmAt(Waits::Clock::time_point time) const {
+    return time < calm_until_.load() && time >= calm_from_.load();  // the reverse order of stores
+  }
 
   void Add(const CallReport& report) {
     const MutexLock lock(mutex_);
@@ -64,6 +76,8 @@ class CallInbox {
   Mutex mutex_;
   std::vector<CallReport> reports_ QUORATE_GUARDED_BY(mutex_);
   std::atomic<bool> has_reports_ = false;
+  std::atomic<Waits::Clock::time_point> calm_from_ = Waits::Clock::time_point::min();
+  std::atomic<Waits::Clock::time_point> calm_until_ = Waits::Clock::time_point::max();
 };
 
 }  // namespace quorate::gateway

@@ -24,10 +24,11 @@ struct ConnectionUsage {
 
   std::string user;  // empty unless access control identifies the caller
   std::size_t expected_reply_bytes = kFirstReplyBytes;
-  std::size_t expected_write_reply_bytes = 0;     // most writes return little
-  std::size_t unsent_bytes = 0;                   // of all HTTP/2 streams
-  std::chrono::steady_clock::time_point read_at;  // when an HTTP/1.x client last took output
-  std::size_t keep_alives = 0;                    // of etcd leases, in flight
+  std::size_t expected_write_reply_bytes = 0;        // most writes return little
+  std::size_t unsent_bytes = 0;                      // of all HTTP/2 streams
+  std::chrono::steady_clock::time_point read_at;     // when an HTTP/1.x client last took output
+  std::chrono::steady_clock::time_point replied_at;  // when its latest timed call ended
+  std::size_t keep_alives = 0;                       // of etcd leases, in flight
   RenewalPattern renewals;
 };
 

@@ -19,6 +19,11 @@ void CallTimer::Start(CallInbox* inbox, std::string_view port, std::string_view 
   report_.arrived = arrived;
 }
 
+void CallTimer::SetCaller(const ConnectionUsage& usage) {
+  report_.user.Assign(usage.user);
+  report_.previous_ended = usage.replied_at;
+}
+
 void CallTimer::SetSubject(std::string_view operation, std::string_view key) {
   report_.operation = operation;
   report_.key.Assign(key);
@@ -32,7 +37,8 @@ void CallTimer::SetOutcome(const HttpRequest& request, CallReport::Outcome outco
   report_.outcome = outcome;
   report_.waits.queue += request.waits.queue;
   report_.waits.memory += request.waits.memory;
-  if (is_stopped() && !WasDelayed()) return;
+  if (is_stopped() && request.usage != nullptr) request.usage->replied_at = report_.ended;
+  if (!is_active() || (is_stopped() && !WasDelayed())) return;
   report_.traceparent.Assign(request.Header("traceparent"));
 }
 
@@ -43,7 +49,7 @@ void CallTimer::Report() {
 
 bool CallTimer::WasDelayed() const {
   return report_.waits.queue + report_.waits.memory > Clock::duration() ||
-         report_.ended - report_.arrived >= kLongCall;
+         report_.ended - report_.arrived >= kLongCall || !inbox_->IsCalmAt(report_.arrived);
 }
 
 }  // namespace quorate::gateway

@@ -1,4 +1,4 @@
-// Times one call on the HTTP or etcd port, and reports it once if it has waited or taken long.
+// Times one call on the HTTP or etcd port, and reports it once if it may have been delayed.
 #pragma once
 
 #include <string_view>
@@ -15,6 +15,8 @@ class CallTimer {
   // Nothing is reported if `inbox` is null. `port` is a literal.
   void Start(CallInbox* inbox, std::string_view port, std::string_view request_id,
              Clock::time_point arrived);
+  // Call it once the caller is identified, and the request's connection is charged to its user.
+  void SetCaller(const ConnectionUsage& usage);
   // `operation` is a literal. A call without one, such as a watch, is not reported.
   void SetSubject(std::string_view operation, std::string_view key);
   void MarkOpenEnded() { report_.is_open_ended = true; }

@@ -3,10 +3,12 @@
 
 #include <cstddef>
 #include <functional>
+#include <span>
 #include <string>
 #include <utility>
 
 #include "raft/types.h"
+#include "storage/state/state_machine.h"
 
 namespace quorate::server {
 
@@ -21,7 +23,7 @@ struct ReplicaObserver {
     raft::Index first = 0;  // the lowest index written
   };
   std::function<void(const LogSync&)> on_log_sync;
-  std::function<void(raft::Duration took, std::size_t entries)> on_apply;
+  std::function<void(raft::Duration took, std::span<const storage::Applied> results)> on_apply;
   // One line for the operator. kBad is a new problem. kGood is any other event, including the end
   // of a problem.
   enum class News { kGood, kBad };

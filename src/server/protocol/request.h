@@ -14,6 +14,7 @@
 #include "client/proto/frame.h"
 #include "client/proto/trace_context.h"
 #include "raft/types.h"
+#include "src/format/request_filter.h"
 #include "src/gateway/message/renewal_pattern.h"
 #include "src/memory/account.h"
 #include "src/node/read/read_path.h"
@@ -92,6 +93,9 @@ class Client {
   std::size_t watch_bytes = 0;
   bool has_small_watch_pages = false;  // judged by the last one that had changes
   bool is_new = true;                  // no request has been answered yet
+  // The end of the latest stall after which a request was read, and the loop's pass that read it.
+  raft::Time stall_ended{0};
+  std::uint64_t pass_after_stall = 0;
   std::size_t in_flight_bytes = 0;
   std::size_t in_flight_requests = 0;
   std::size_t reserved_reply_bytes = 0;  // see PendingRequest::reply
@@ -109,15 +113,14 @@ class Client {
 class KeyPrefix {
  public:
   KeyPrefix() = default;
-  explicit KeyPrefix(std::string_view key) : size_(std::min(key.size(), kMaxBytes)) {
+  explicit KeyPrefix(std::string_view key) : size_(std::min(key.size(), kTracedKeyBytes)) {
     std::copy_n(key.begin(), size_, text_.begin());
   }
   std::string_view text() const { return {text_.data(), size_}; }
   bool empty() const { return size_ == 0; }
 
  private:
-  static constexpr std::size_t kMaxBytes = 32;
-  std::array<char, kMaxBytes> text_{};
+  std::array<char, kTracedKeyBytes> text_{};
   std::size_t size_ = 0;
 };
 
@@ -138,9 +141,10 @@ struct Request {
   std::size_t scanned_bytes = 0;  // read by earlier pages of the same scan
   // The request changes the members or the leader. Such a change continues after the deadline.
   bool changes_cluster = false;
-  bool observes_keys = false;  // it asks for a document that the permissions of keys protect
-  std::string request_id;      // chosen by the client, for logs
-  std::uint64_t seq = 0;       // the sequence number of a write in a session
+  bool observes_keys = false;      // it asks for a document that the permissions of keys protect
+  bool observes_requests = false;  // it asks for traces, of which every user may see their own
+  std::string request_id;          // chosen by the client, for logs
+  std::uint64_t seq = 0;           // the sequence number of a write in a session
   // These two are for writes, as in wire::RequestHeader.
   std::uint64_t max_result_bytes = 0;
   bool keeps_view = false;
@@ -148,7 +152,9 @@ struct Request {
   wire::TraceContext trace;  // the client's trace context, if it sent one
   KeyPrefix key;             // the first key of the request
   raft::Index index = 0;     // the log index of a write, once it is applied
-  Stages stages;             // the latency breakdown of a read
+  // The latency breakdown of a read. For any request, kStall is the time before `received` for
+  // which it may have waited unread.
+  Stages stages;
   GlobalWait global_wait;
 };
 

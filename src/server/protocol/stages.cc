@@ -7,8 +7,8 @@
 namespace quorate::server {
 
 const char* ToString(Stage stage) {
-  constexpr const char* kNames[] = {"gateway", "memory",  "serve", "global", "queue", "sync",
-                                    "quorum",  "confirm", "apply", "read",   "reply"};
+  constexpr const char* kNames[] = {"stall", "gateway", "memory",  "serve", "global", "queue",
+                                    "sync",  "quorum",  "confirm", "apply", "read",   "reply"};
   static_assert(std::size(kNames) == kStages);
   return kNames[static_cast<std::size_t>(stage)];
 }
@@ -17,6 +17,14 @@ void Stages::Complete(raft::Duration total) {
   const raft::Duration explained =
       std::accumulate(durations_.begin(), durations_.end(), raft::Duration(0));
   (*this)[Stage::kReply] += std::max(total - explained, raft::Duration(0));
+}
+
+void Stages::MoveToStall(raft::Duration stalled) {
+  const Stage longest = Longest();
+  const raft::Duration kept = longest == Stage::kGlobal ? planned : raft::Duration(0);
+  const raft::Duration moved = std::min(stalled, (*this)[longest] - kept);
+  (*this)[longest] -= moved;
+  (*this)[Stage::kStall] += moved;
 }
 
 Stage Stages::Longest() const {

@@ -12,6 +12,7 @@ namespace quorate::server {
 
 // The stages do not overlap, and add up to the request's total latency.
 enum class Stage : std::uint8_t {
+  kStall,    // the node stood still, perhaps before it had read the request
   kGateway,  // a call waits for its turn in the HTTP or etcd port
   kMemory,   // a request waits for memory for its reply
   kServe,    // the rest of a gateway's call, which includes its native requests
@@ -24,7 +25,7 @@ enum class Stage : std::uint8_t {
   kRead,     // the database reads from disk
   kReply,    // the remaining time
 };
-inline constexpr std::size_t kStages = 11;
+inline constexpr std::size_t kStages = 12;
 const char* ToString(Stage stage);
 
 class Stages {
@@ -35,6 +36,9 @@ class Stages {
   }
   // Attributes the part of `total` that no stage accounts for to kReply.
   void Complete(raft::Duration total);
+  // A stall during the request has lengthened the stage that it interrupted. This moves that much
+  // of the longest stage to kStall.
+  void MoveToStall(raft::Duration stalled);
   // The planned part of kGlobal is no delay, and does not count.
   Stage Longest() const;
 

@@ -197,6 +197,7 @@ void DirectReader::Complete(const ReadContext& context, const AnyOptions& option
                     .reply_bytes = found.bytes,
                     .trace = TraceOf(options.traceparent),
                     .key = KeyPrefix(found.key)};
+  record.user.Assign(context.identity.user);
   record.client.Assign(context.identity.client_name);
   record.request_id.Assign(options.request_id);
   channel_->Add(record, std::move(found.view));

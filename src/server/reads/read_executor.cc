@@ -21,6 +21,7 @@
 #include "src/server/protocol/read_consistency.h"
 #include "src/server/rpc/reply_memory.h"
 #include "src/server/rpc/responder.h"
+#include "src/server/tracing/blocker_log.h"
 #include "src/server/util/clock.h"
 #include "storage/state/skip_limit.h"
 
@@ -64,6 +65,11 @@ void RecordReadStages(PendingRequest& pending) {
   pending.request.stages[Stage::kApply] = pending.read.waited_apply;
 }
 
+void EndReadStage(PendingRequest& pending, raft::Time now) {
+  const raft::Time since = std::exchange(pending.on_disk_since, raft::Time(0));
+  if (since != raft::Time(0)) pending.request.stages[Stage::kRead] += now - since;
+}
+
 ReadScheduler::Source SourceOf(const PendingRequest& pending) {
   using Kind = ReadScheduler::Kind;
   Kind kind = pending.lookup->SingleKey().empty() ? Kind::kPage : Kind::kKey;
@@ -76,7 +82,8 @@ ReadScheduler::Source SourceOf(const PendingRequest& pending) {
 // Only a running job can exceed its reservation, and only until it ends.
 void Lookup::RunJob(const std::shared_ptr<const storage::StateMachine>& state,
                     std::size_t reserved) {
-  if (!unfinished) read_at = BootTime();
+  const raft::Time started = BootTime();
+  if (!unfinished) read_at = started;
   const storage::SkipLimit deleted(storage::SkipLimit::kOnlyCount);
   ReadDisk(state);
   // A bad sector can take so long to fail that the request has expired by then.
@@ -84,6 +91,7 @@ void Lookup::RunJob(const std::shared_ptr<const storage::StateMachine>& state,
   work.Read(deleted.skipped(), 0);
   result_bytes_ = std::max(result_bytes_, ResultBytes());
   if (status && result_bytes_ > reserved) DropForMemory();
+  job_took_ = BootTime() - started;
 }
 
 void Lookup::DropForMemory() {
@@ -347,8 +355,10 @@ void ReadExecutor::OnReadDisk(std::uint64_t ticket, Lookup& lookup) {
   if (pending == nullptr) return;  // its deadline has passed
   const Request& request = pending->request;
   pending->reply = {};
-  pending->request.stages[Stage::kRead] += BootTime() - pending->on_disk_since;
-  if (request.deadline <= BootTime()) {
+  const raft::Time now = BootTime();
+  EndReadStage(*pending, now);
+  if (!lookup.IsUrgent()) deps_.blockers.Add(request, {.took = lookup.job_took_}, now);
+  if (request.deadline <= now) {
     RejectExpired(*pending);
   } else if (!lookup.status) {
     RejectUnreadable(request, lookup.status.error());
@@ -413,6 +423,7 @@ void ReadExecutor::Reject(const Request& request, wire::Error error) {
 }
 
 void ReadExecutor::RejectExpired(PendingRequest& pending) {
+  EndReadStage(pending, BootTime());
   pending.read.decision = Decision::kRefused;
   pending.read.refusal = {.code = wire::DEADLINE, .here = deps_.replica.state().applied().index};
   Reject(pending.request, pending.read);

@@ -34,6 +34,7 @@ namespace quorate::server {
 
 class Responder;
 class Authorizer;
+class BlockerLog;
 class Loop;
 class ReadExecutor;
 class Replica;
@@ -97,6 +98,7 @@ class Lookup {
 
   memory::Charge memory_;
   std::size_t result_bytes_ = 0;  // the most of any job
+  raft::Duration job_took_{0};    // for which the latest job occupied the worker
   bool dropped_ = false;          // the last result had no room
 };
 
@@ -111,6 +113,7 @@ class ReadExecutor {
     RequestTracker& requests;
     Responder& responder;
     ReplyMemory& replies;
+    BlockerLog& blockers;
   };
   explicit ReadExecutor(const Deps& deps) : deps_(deps) {}
 

@@ -107,7 +107,7 @@ struct PendingRequest {
   // The remaining fields are for reads (read_executor.h), and for a snapshot until it is taken.
   Read read;
   bool in_read_path = false;    // the read path enforces the deadline meanwhile
-  raft::Time on_disk_since{0};  // when the disk job was queued
+  raft::Time on_disk_since{0};  // when the disk job was queued, or 0 if there is none
   std::shared_ptr<Lookup> lookup;
   std::shared_ptr<const bool> awaited;  // the worker skips the job once this is destroyed
 };

@@ -34,17 +34,18 @@ namespace quorate::server {
 // The members are in dependency order.
 struct ServiceComponents {
   ServiceComponents(const Service::Deps& deps, const ServiceLimits& limits)
-      : log({deps.log, deps.metrics, deps.replica, limits, deps.traces}),
+      : log({deps.log, deps.metrics, deps.replica, limits, deps.stalls, deps.traces}),
         responder({log, deps.metrics, deps.replica, deps.addresses}),
         authorizer(deps.replica, deps.pending_access),
         catch_up(deps.loop, deps.replica),
         authenticator({deps.loop.io(), deps.replica, authorizer, catch_up}),
         requests(limits, authorizer, catch_up, responder),
         replies({deps.loop.io(), limits, requests, responder}),
-        reads({deps.loop, deps.replica, deps.metrics, authorizer, requests, responder, replies}),
+        reads({deps.loop, deps.replica, deps.metrics, authorizer, requests, responder, replies,
+               log.read_blockers()}),
         hello({deps.replica, limits, deps.addresses, requests, responder}),
         write({deps.replica, deps.metrics, limits, authorizer, requests, responder, replies,
-               directory, views}),
+               directory, views, log.write_blockers()}),
         get({requests, responder, reads, views}),
         multi_get({requests, responder, reads}),
         scan({limits, requests, responder, reads, views}),
@@ -54,8 +55,8 @@ struct ServiceComponents {
         status({requests, responder, deps.status}),
         sessions({deps.replica, authorizer, reads, directory}),
         salvage({deps.replica, reads}),
-        observe(
-            {requests, responder, replies, sessions, salvage, deps.document, deps.document_names}),
+        observe({authorizer, log, requests, responder, replies, sessions, salvage, deps.document,
+                 deps.document_names}),
         members({deps.replica, authorizer, deps.addresses, deps.http_urls, requests, responder,
                  deps.status}),
         leader_transfer({deps.replica, requests, responder, deps.successors}),

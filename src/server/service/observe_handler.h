@@ -8,11 +8,14 @@
 #include <utility>
 
 #include "client/proto/frame.h"
+#include "src/format/request_filter.h"
 #include "src/server/protocol/request.h"
 
 namespace quorate::server {
 
+class Authorizer;
 class ReplyMemory;
+class RequestLog;
 class RequestTracker;
 class Responder;
 class SalvageHandler;
@@ -22,6 +25,8 @@ class SessionHandler;
 class ObserveHandler {
  public:
   struct Deps {
+    Authorizer& authorizer;
+    RequestLog& log;
     RequestTracker& requests;
     Responder& responder;
     ReplyMemory& replies;
@@ -36,6 +41,9 @@ class ObserveHandler {
   void Handle(const wire::Frame& frame, Request request);
 
  private:
+  void SendRequests(const RequestFilter& filter, const Request& request);
+  void Send(const Request& request, const std::function<std::optional<std::string>()>& build);
+
   const Deps deps_;
 };
 

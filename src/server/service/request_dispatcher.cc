@@ -6,9 +6,11 @@
 #include <utility>
 
 #include "src/server/clients/client_connection.h"
+#include "src/server/net/loop.h"
 #include "src/server/protocol/errors.h"
 #include "src/server/service/components.h"
 #include "src/server/util/clock.h"
+#include "src/server/util/stall_meter.h"
 
 namespace quorate::server {
 namespace {
@@ -67,7 +69,20 @@ Request RequestDispatcher::NewRequest(std::shared_ptr<Client> client,
   request.received = BootTime();
   request.deadline = request.received + limits_.default_deadline;
   request.bytes = frame.total_bytes;
+  if (const Stall& stall = stalls_.LatestAt(request.received);
+      stall.HasBacklogAt(request.received) && IsFirstReadAfter(stall, *request.client)) {
+    request.stages[Stage::kStall] = request.received - stall.began;
+  }
   return request;
+}
+
+// The first pass that reads from a connection takes what has arrived during the stall. Its later
+// requests were sent afterwards.
+bool RequestDispatcher::IsFirstReadAfter(const Stall& stall, Client& client) const {
+  if (std::exchange(client.stall_ended, stall.ended) != stall.ended) {
+    client.pass_after_stall = loop_.pass();
+  }
+  return client.pass_after_stall == loop_.pass();
 }
 
 void RequestDispatcher::RejectForMemory(ClientConnection& client, const wire::Frame& frame) {

@@ -10,14 +10,18 @@
 namespace quorate::server {
 
 class ClientConnection;
+class Loop;
+class StallMeter;
 struct ServiceComponents;
 struct ServiceLimits;
+struct Stall;
 
 // For the event loop's thread.
 class RequestDispatcher {
  public:
-  RequestDispatcher(ServiceComponents& components, const ServiceLimits& limits)
-      : components_(components), limits_(limits) {}
+  RequestDispatcher(ServiceComponents& components, const ServiceLimits& limits, const Loop& loop,
+                    StallMeter& stalls)
+      : components_(components), limits_(limits), loop_(loop), stalls_(stalls) {}
 
   // May remove the client.
   void Receive(ClientConnection& client, const wire::Frame& frame);
@@ -26,6 +30,7 @@ class RequestDispatcher {
 
  private:
   Request NewRequest(std::shared_ptr<Client> client, const wire::Frame& frame) const;
+  bool IsFirstReadAfter(const Stall& stall, Client& client) const;
   void AnswerPing(ClientConnection& client, const wire::Frame& frame);
   void DispatchAfterCatchUp(ClientConnection& client, const wire::Frame& frame);
   void Dispatch(ClientConnection& client, const wire::Frame& frame);
@@ -33,6 +38,8 @@ class RequestDispatcher {
 
   ServiceComponents& components_;
   const ServiceLimits& limits_;
+  const Loop& loop_;
+  StallMeter& stalls_;
 };
 
 }  // namespace quorate::server

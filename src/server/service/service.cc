@@ -84,7 +84,8 @@ Service::Service(Deps deps, const ServiceLimits& limits, memory::Pools pools)
           deps_.log, *warnings_, deps_.metrics, deps_.security, components_->hello,
           components_->authenticator, components_->authorizer, *clients_,
           deps_.relies_on_access_control})),
-      dispatcher_(std::make_unique<RequestDispatcher>(*components_, limits_)),
+      dispatcher_(
+          std::make_unique<RequestDispatcher>(*components_, limits_, deps_.loop, deps_.stalls)),
       acceptor_(std::make_unique<ClientAcceptor>(ClientAcceptor::Deps{
           deps_.loop, *warnings_, deps_.metrics, limits_, deps_.security, pools_, *clients_,
           [this] { return std::make_shared<RoutedClient>(*this); }})) {}

@@ -69,6 +69,7 @@ class Replica;
 class RequestDispatcher;
 class RequestLog;
 class MemoryReclaimer;
+class StallMeter;
 class Tracer;
 struct Metrics;
 struct Read;
@@ -84,6 +85,7 @@ class Service {
  public:
   struct Deps {
     Loop& loop;
+    StallMeter& stalls;
     Logger& log;
     Metrics& metrics;
     Replica& replica;

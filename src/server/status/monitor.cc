@@ -150,7 +150,9 @@ std::optional<std::string> Monitor::Document(std::string_view name,
   const std::size_t slash = std::min(name.find('/'), name.size());
   const std::string_view kind = name.substr(0, slash);
   const std::string_view argument = name.substr(std::min(slash + 1, name.size()));
-  if (kind == "requests") return deps_.service.request_log().Describe(argument);
+  if (const auto filter = ParseRequestFilter(name)) {
+    return deps_.service.request_log().Describe(*filter, /*viewer=*/std::nullopt);
+  }
   if (name == "status") return ToJson(Status());
   if (name == "settings") return JsonText(nlohmann::json(deps_.settings)) + "\n";
   if (name == "log")

@@ -5,7 +5,6 @@
 //   status.h              the node's status and readiness
 //   stats_history.h       statistics for each second of the last ten minutes
 //   key_count_worker.h    counts the keys in the background
-//   stall_meter.h         measures stalls of the event loop
 //   restart_log.h         when and how earlier processes of this node ended
 //   certificate_report.h  the certificates of recent clients
 //   log_batch_history.h   when recent log entries were fsynced

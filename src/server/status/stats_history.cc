@@ -75,9 +75,12 @@ Json RequestLatencyJson(const LatencyHistogram& times,
   AddGatewayWaits(json, "waits_us", before, now);
   if (count == 0) return json;
   Json& stages = json["stages_us"] = Json::object();
-  for (auto i = static_cast<std::size_t>(Stage::kGlobal); i < kStages; ++i) {
+  for (std::size_t i = 0; i < kStages; ++i) {
+    const auto stage = static_cast<Stage>(i);
     const std::uint64_t mean = (now[i] - before[i]) / count;
-    if (mean > 0) stages[ToString(static_cast<Stage>(i))] = mean;
+    if (mean > 0 && stage != Stage::kGateway && stage != Stage::kMemory) {
+      stages[ToString(stage)] = mean;
+    }
   }
   return json;
 }
@@ -131,6 +134,17 @@ void AddConflictFields(std::uint64_t failed_comparisons, const ConflictTracker& 
                          {"count", busiest.conflicts},
                          {"of", conflicts.total()},
                          {"writers", busiest.writers}};
+}
+
+void AddDelays(const RequestLog::Delays& delays, Json& second) {
+  if (delays.blocker == nullptr) return;
+  const Blocker& blocker = *delays.blocker;
+  second["delays"] = {{"operation", blocker.activity},
+                      {"key", blocker.key.text()},
+                      {"user", blocker.user},
+                      {"client", blocker.client.substr(0, kKeptNameBytes)},
+                      {"request_id", blocker.request_id},
+                      {"longest_us", delays.longest.count()}};
 }
 
 // Returns the causes of the rejections since `before`, each with its count and latest message.
@@ -358,6 +372,7 @@ void StatsHistory::Record(const Sources& from) {
   }
   AddConflictFields(now.failed_comparisons - previous_.failed_comparisons, from.metrics.conflicts,
                     second);
+  AddDelays(from.loads.delays, second);
   AddCapacityFields(from.metrics, second);
   AddStrangers(from.strangers, second);
   if (from.metrics.joint_configuration) second["joint"] = true;

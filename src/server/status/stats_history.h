@@ -11,8 +11,8 @@
 #include "src/server/metrics/metrics.h"
 #include "src/server/peer/peer_prober.h"
 #include "src/server/peer/strangers.h"
-#include "src/server/status/stall_meter.h"
 #include "src/server/tracing/request_log.h"
+#include "src/server/util/stall_meter.h"
 
 namespace quorate::server {
 

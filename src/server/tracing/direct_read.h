@@ -20,6 +20,7 @@ struct DirectRead {
   raft::Duration confirmation{0};  // the part of that time which it waited
   std::size_t request_bytes = 0;
   std::size_t reply_bytes = 0;
+  gateway::ShortText user{};
   gateway::ShortText client{};
   gateway::ShortText request_id{};
   wire::TraceContext trace{};

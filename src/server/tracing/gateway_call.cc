@@ -37,6 +37,12 @@ GatewayCall::GatewayCall(const gateway::CallReport& from,
   stages[Stage::kServe] = left;
 }
 
+void GatewayCall::AddStall(raft::Duration unread, raft::Duration interrupted) {
+  stages.MoveToStall(interrupted);
+  stages[Stage::kStall] += unread;
+  took += unread;
+}
+
 bool GatewayCall::IsSlow(raft::Duration threshold, bool is_default) const {
   if (waited() >= threshold) return true;
   return !is_default && took >= threshold && stages[Stage::kServe] < threshold;

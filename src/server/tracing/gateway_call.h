@@ -17,6 +17,10 @@ struct GatewayCall {
   // `ended` is the time of day at which the call ended.
   GatewayCall(const gateway::CallReport& from, std::chrono::system_clock::time_point ended);
 
+  // Counts the time for which the node stood still: `unread` before the call was read, and
+  // `interrupted` afterwards.
+  void AddStall(raft::Duration unread, raft::Duration interrupted);
+
   raft::Duration waited() const { return took - stages[Stage::kServe]; }
   // A call that is slow only while it is served is counted by its native requests, which know the
   // cause. The default threshold describes those, so only the waits are compared with it.
@@ -31,7 +35,7 @@ struct GatewayCall {
   const Operation* operation;
   raft::Duration took;
   wire::TraceContext trace;  // empty if it belongs to no trace
-  Stages stages;             // kGateway, kMemory and kServe
+  Stages stages;             // kStall, kGateway, kMemory and kServe
 };
 
 }  // namespace quorate::server

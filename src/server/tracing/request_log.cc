@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <chrono>
 #include <nlohmann/json.hpp>
+#include <optional>
 #include <utility>
 
 #include "base/json_text.h"
@@ -19,102 +20,46 @@
 namespace quorate::server {
 namespace {
 
-using Json = nlohmann::ordered_json;
-
-constexpr std::size_t kMaxRecords = 1024;
-constexpr std::size_t kMaxListedRequests = 50;
 constexpr raft::Duration kOthersSpacing{1'000};
 constexpr std::uint32_t kLoadSampleInterval = 8;
 constexpr std::size_t kLargeRequestBytes = 32 << 10;  // request plus reply
 constexpr std::size_t kLongScanBytes = 2 << 20;       // read by the scan's earlier pages
 // `quorate doctor` reports such waits. A full queue that moves normally has much shorter ones.
 constexpr raft::Duration kLongWait = std::chrono::seconds(1);
-
-double InMillis(raft::Duration duration) {
-  return static_cast<double>(duration.count()) / 1000;
-}
+// Shorter waits are normal under load, so their cause is not looked for.
+constexpr raft::Duration kMinExplainedWait = std::chrono::milliseconds(10);
+// From this wait on, an expensive request counts as delaying others.
+constexpr raft::Duration kMinReportedDelay = std::chrono::milliseconds(100);
 
 bool IsWrite(const Operation& operation) {
   return operation.Supports(Level::kCommit);
 }
 
-// Formats the stages that took at least 50 us: "sync 61.2 ms, quorum 0.3 ms".
-std::string FormatStageTimes(const Stages& stages) {
-  std::string text;
-  for (std::size_t i = 0; i < kStages; ++i) {
-    const auto stage = static_cast<Stage>(i);
-    if (stages[stage] < raft::Duration(50)) continue;
-    text += fmt::format("{}{} {:.1f} ms", text.empty() ? "" : ", ", ToString(stage),
-                        InMillis(stages[stage]));
+// The stages of a request that has ended at `now`, including its wait before it was read.
+Stages CompletedStagesOf(const Request& request, const Milestones& milestones, raft::Time now,
+                         raft::Duration stalled) {
+  Stages stages = request.stages;
+  if (IsWrite(*request.operation)) {  // a write waits for memory while it is queued
+    stages = StagesOf(milestones, request.received, now, request.global_wait);
+    stages[Stage::kMemory] = std::min(request.stages[Stage::kMemory], stages[Stage::kQueue]);
+    stages[Stage::kQueue] -= stages[Stage::kMemory];
   }
-  return text;
-}
-
-std::int64_t SinceEpoch(std::chrono::system_clock::time_point at) {
-  return std::chrono::duration_cast<std::chrono::milliseconds>(at.time_since_epoch()).count();
-}
-
-Json ToJson(const RequestRecord& record) {
-  Json json = {{"request_id", record.request_id},
-               {"at_ms", SinceEpoch(record.at)},
-               {"client", record.client},
-               {"operation", record.operation->name},
-               {"consistency", ToString(record.level)},
-               {"key", record.key.text()},
-               {"took_us", record.took.count()},
-               {"because", ToString(record.stages.Longest())},
-               {"stages_us", Json::object()}};
-  for (std::size_t i = 0; i < kStages; ++i) {
-    const auto stage = static_cast<Stage>(i);
-    const raft::Duration took = record.stages[stage];
-    if (took.count() > 0) json["stages_us"][ToString(stage)] = took.count();
-  }
-  if (record.trace) json["trace_id"] = FormatTraceId(record.trace);
-  if (record.is_gateway_call) json["port"] = record.client;
-  if (record.index != 0) json["index"] = record.index;
-  if (record.quorum_by != raft::kNoNode) json["quorum_by"] = record.quorum_by;
-  if (record.error.code() != wire::OK) {
-    json["error"] = {{"code", wire::Code_Name(record.error.code())},
-                     {"message", record.error.message()}};
-  }
-  return json;
-}
-
-// `id` is the request id or trace id by which the record was found.
-Json ToJson(const ReadIndexRecord& record, std::string_view id) {
-  const auto& requests = record.origins.request_ids;
-  const bool named = std::ranges::find(requests, id) != requests.end();
-  return {{named ? "request_id" : "trace_id", id},
-          {"at_ms", SinceEpoch(record.at)},
-          {"operation", "confirm"},
-          {"asked_by", record.asked_by},
-          {"took_us", record.took.count()},
-          {"granted", record.granted}};
-}
-
-RequestRecord RecordOf(const GatewayCall& call) {
-  return {.at = call.at,
-          .request_id = std::string(call.report.request_id.view()),
-          .trace = call.trace,
-          .client = std::string(call.report.port),
-          .operation = call.operation,
-          .level = IsWrite(*call.operation) ? Level::kCommit : Level::kNone,
-          .key = KeyPrefix(call.report.key.view()),
-          .took = call.took,
-          .stages = call.stages,
-          .error = call.error(),
-          .is_gateway_call = true};
+  stages[Stage::kStall] = {};
+  stages.Complete(now - request.received);
+  if (stalled.count() > 0) stages.MoveToStall(stalled);
+  stages[Stage::kStall] += request.stages[Stage::kStall];
+  return stages;
 }
 
 // Only the waits are counted, because the native requests count the rest.
 void ObserveWaits(const GatewayCall& call, Metrics& metrics) {
   Stages waits = call.stages;
-  waits[Stage::kServe] = {};
+  waits[Stage::kStall] = waits[Stage::kServe] = {};
   Outcome outcome = Outcome::kDone;
   if (call.report.outcome == gateway::CallReport::Outcome::kTimedOut) outcome = Outcome::kTimedOut;
   if (call.report.outcome == gateway::CallReport::Outcome::kRejected) outcome = Outcome::kRejected;
   metrics.ObserveStages(*call.operation, outcome, waits);
-  if (call.waited() >= kLongWait) {
+  if (waits[Stage::kGateway] + waits[Stage::kMemory] >= kLongWait) {
     ++metrics.long_waits[static_cast<std::size_t>(waits.Longest())];
   }
 }
@@ -128,44 +73,10 @@ bool WasServedSlowly(const GatewayCall& call, raft::Duration threshold, const Re
   return global == nullptr || call.took >= threshold + global->wait + 2 * ClockError(global->wait);
 }
 
-bool IsRetryOf(const RequestRecord& later, const RequestRecord& earlier) {
-  return later.error.code() != wire::OK && later.error.code() == earlier.error.code() &&
-         !later.request_id.empty() && later.request_id == earlier.request_id &&
-         later.operation == earlier.operation && later.key.text() == earlier.key.text();
-}
-
-// The shared record has the times of the slowest attempt, which is often not the last one.
-void AddEarlierAttempt(Json& json, const RequestRecord& earlier) {
-  json["attempts"] = json.value("attempts", 1) + 1;
-  json["first_at_ms"] = SinceEpoch(earlier.at);
-  if (earlier.took.count() <= json.value("took_us", std::int64_t{0})) return;
-  const Json slower = ToJson(earlier);
-  for (const char* field : {"took_us", "because", "stages_us"}) json[field] = slower.at(field);
-}
-
-// Lists the most recent records first. Attempts of one request that failed with the same error
-// share a record, so that retries do not crowd out other requests.
-Json ListWithoutRetries(const std::deque<RequestRecord>& records) {
-  Json list = Json::array();
-  std::vector<const RequestRecord*> listed;
-  for (std::size_t i = records.size(); i > 0; --i) {
-    const RequestRecord& record = records[i - 1];
-    const auto later = std::ranges::find_if(
-        listed, [&](const RequestRecord* one) { return IsRetryOf(*one, record); });
-    if (later != listed.end()) {
-      AddEarlierAttempt(list[static_cast<std::size_t>(later - listed.begin())], record);
-    } else if (listed.size() < kMaxListedRequests) {
-      listed.push_back(&record);
-      list.push_back(ToJson(record));
-    }
-  }
-  return list;
-}
-
 // A failed comparison and a result limit are normal and may be frequent, so they are not notable.
-bool IsNotable(const wire::Error& error, bool slow) {
-  return slow || (error.code() != wire::OK && error.code() != wire::COMPARE_FAILED &&
-                  error.cause() != wire::CAUSE_RESULT_LIMIT);
+bool IsNotable(const wire::Error* error, bool slow) {
+  return slow || (error != nullptr && error->code() != wire::COMPARE_FAILED &&
+                  error->cause() != wire::CAUSE_RESULT_LIMIT);
 }
 
 // The gateways run on this node.
@@ -184,7 +95,7 @@ RequestLog::RequestLog(const Deps& deps)
     : deps_(deps),
       slow_detectors_(Operations().size()),
       read_index_log_(deps.log, deps.limits, deps.tracer),
-      gateway_calls_(kMaxRecords) {
+      lines_(deps.log) {
   direct_request_.client = std::make_shared<DirectReadClient>();
 }
 
@@ -205,7 +116,9 @@ Milestones RequestLog::MilestonesOf(const Request& request) const {
 }
 
 void RequestLog::Record(const Request& request, const wire::Error* error, std::size_t reply_bytes) {
-  RecordAt(BootTime(), request, error, reply_bytes, last_other_);
+  const raft::Time now = BootTime();
+  const raft::Duration stalled = deps_.stalls.LatestAt(now).OverlapWith(request.received, now);
+  RecordAt(now, request, error, reply_bytes, stalled, last_other_);
 }
 
 void RequestLog::RecordDirectRead(const DirectRead& read) {
@@ -213,6 +126,7 @@ void RequestLog::RecordDirectRead(const DirectRead& read) {
   deps_.metrics.ObserveRead(read.level, read.decision);
   if (read.age) deps_.metrics.ObserveAge(read.level, *read.age);
   Request& request = direct_request_;
+  request.client->user = read.user.view();
   request.client->name = read.client.view();
   request.type = read.type;
   request.operation = &OperationOf(read.type);
@@ -223,25 +137,21 @@ void RequestLog::RecordDirectRead(const DirectRead& read) {
   request.trace = read.trace;
   request.key = read.key;
   request.stages[Stage::kConfirm] = read.confirmation;
-  RecordAt(read.ended, request, /*error=*/nullptr, read.reply_bytes, last_direct_read_);
+  RecordAt(read.ended, request, /*error=*/nullptr, read.reply_bytes, /*stalled=*/{},
+           last_direct_read_);
 }
 
 void RequestLog::RecordAt(raft::Time now, const Request& request, const wire::Error* error,
-                          std::size_t reply_bytes, raft::Time& last_retained) {
-  const raft::Duration took = now - request.received;
+                          std::size_t reply_bytes, raft::Duration stalled,
+                          raft::Time& last_retained) {
+  const raft::Duration took = now - request.received + request.stages[Stage::kStall];
   const Operation& operation = *request.operation;
   const bool timed_out = error != nullptr && now >= request.deadline;
   const bool rejected = error != nullptr && !timed_out;
   const Milestones milestones = MilestonesOf(request);
-  Stages stages = IsWrite(operation)
-                      ? StagesOf(milestones, request.received, now, request.global_wait)
-                      : request.stages;
-  if (IsWrite(operation)) {  // a write waits for memory while it is queued
-    stages[Stage::kMemory] = std::min(request.stages[Stage::kMemory], stages[Stage::kQueue]);
-    stages[Stage::kQueue] -= stages[Stage::kMemory];
-  }
-  stages.Complete(took);
+  const Stages stages = CompletedStagesOf(request, milestones, now, stalled);
   const bool slow = !rejected && IsSlow(request, took - stages.planned);
+  auto behind = took >= kMinExplainedWait ? FindBlocker(request, stages, now) : nullptr;
 
   Sample(request, request.bytes + reply_bytes);
   if (!rejected) deps_.metrics.ObserveRequest(operation, request.level, took, timed_out);
@@ -255,8 +165,8 @@ void RequestLog::RecordAt(raft::Time now, const Request& request, const wire::Er
   }
   wire::TraceContext trace = request.trace;
   if (deps_.tracer != nullptr) {
-    trace =
-        deps_.tracer->RecordRequest({request, milestones, stages, now, error, reply_bytes, slow});
+    trace = deps_.tracer->RecordRequest(
+        {request, milestones, stages, now, error, reply_bytes, slow, behind.get()});
   }
 
   const bool first = std::exchange(request.client->is_new, false);
@@ -268,20 +178,60 @@ void RequestLog::RecordAt(raft::Time now, const Request& request, const wire::Er
   RequestRecord record{.at = std::chrono::system_clock::now() - (BootTime() - now),
                        .request_id = request.request_id,
                        .trace = trace,
+                       .user = std::string(TracedUser(request.client->user)),
                        .client = request.client->name,
                        .operation = &operation,
                        .level = request.level,
                        .key = request.key,
                        .took = took,
                        .stages = stages,
+                       .behind = std::move(behind),
                        .error = error != nullptr ? *error : wire::Error(),
                        .index = request.index,
                        .quorum_by = milestones.quorum_by};
-  if (logged) Log(record, request.client->user, now);
-  const bool ordinary = !first && !IsNotable(record.error, slow);
-  if (ordinary && !spaced) return;
-  if (ordinary) last_retained = now;
-  Retain(std::move(record), slow, first);
+  if (IsNotable(error, slow)) return RetainNotable(std::move(record), now);
+  if (logged) lines_.Write(record, /*is_quiet_user=*/false, now);
+  if (first) return store_.AddFirst(std::move(record));
+  if (!spaced) return;
+  last_retained = now;
+  store_.AddSample(std::move(record));
+}
+
+std::shared_ptr<const Blocker> RequestLog::FindBlocker(const Request& request, const Stages& stages,
+                                                       raft::Time now) {
+  const Stage stage = std::ranges::max({Stage::kQueue, Stage::kApply, Stage::kRead}, {},
+                                       [&](Stage one) { return stages[one]; });
+  const raft::Duration wait = stages[stage];
+  if (wait < kMinExplainedWait || request.operation->kind == Operation::Kind::kOther) {
+    return nullptr;
+  }
+  const BlockerLog& blockers = stage == Stage::kRead ? read_blockers_ : write_blockers_;
+  auto blocker = blockers.Find(request, wait, /*includes_rests=*/stage == Stage::kQueue, now);
+  if (blocker != nullptr && blocker->is_expensive && wait >= kMinReportedDelay &&
+      wait > top_load_.delays.longest && !blocker->IsLike(request)) {
+    top_load_.delays = {.blocker = blocker, .longest = wait};
+  }
+  return blocker;
+}
+
+void RequestLog::OnApplied(raft::Duration took, std::span<const storage::Applied> results) {
+  if (took < kMinExplainedWait) return;
+  for (const storage::Applied& applied : results) {
+    const raft::Duration elapsed(applied.elapsed_us);
+    if (elapsed < kMinExplainedWait) continue;
+    if (const std::optional<Blocker> blocker = BlockerOfEntry(deps_.replica.core(), applied)) {
+      write_blockers_.Add(*blocker, {.took = elapsed, .cpu = raft::Duration(applied.cpu_us)},
+                          BootTime());
+    }
+  }
+}
+
+void RequestLog::AnnounceCalmPeriod(raft::Time now) {
+  if (call_inbox_ == nullptr) return;
+  const auto steady_now = Waits::Clock::now();
+  call_inbox_->SetCalmPeriod(
+      steady_now + (deps_.stalls.LatestAt(now).ended + Stall::kBacklogTime - now),
+      steady_now + (deps_.stalls.NextDeadline() + Stall::kMinLength - now));
 }
 
 void RequestLog::CollectGatewayCalls() {
@@ -290,9 +240,29 @@ void RequestLog::CollectGatewayCalls() {
   if (reports_.empty()) return;
   const auto time_of_day = std::chrono::system_clock::now();
   const auto now = Waits::Clock::now();
+  const raft::Time boot_time = BootTime();
+  const Stall stall = deps_.stalls.LatestAt(boot_time);
   for (const gateway::CallReport& report : reports_) {
-    RecordGatewayCall({report, time_of_day - (now - report.ended)});
+    GatewayCall call(report, time_of_day - (now - report.ended));
+    AddStall(call, boot_time - std::chrono::floor<raft::Duration>(now - report.ended), stall);
+    RecordGatewayCall(call);
   }
+}
+
+// Only the event loop measures its stalls. The gateways' threads are assumed to have stood still
+// too, unless one of them has read a call meanwhile. A connection that has had a reply since the
+// stall began has sent its next call afterwards.
+void RequestLog::AddStall(GatewayCall& call, raft::Time ended, const Stall& stall) {
+  const raft::Time arrived = ended - call.took;
+  if (arrived > stall.began && arrived < stall.ended - Stall::kBacklogTime) {
+    loop_only_stall_ = stall.ended;
+  }
+  if (loop_only_stall_ == stall.ended) return;
+  const raft::Duration since_stall_began = arrived - stall.began;
+  const bool was_unread = since_stall_began.count() > 0 && stall.HasBacklogAt(arrived) &&
+                          call.report.previous_ended < call.report.arrived - since_stall_began;
+  if (was_unread) return call.AddStall(since_stall_began, /*interrupted=*/{});
+  call.AddStall(/*unread=*/{}, stall.OverlapWith(arrived, ended));
 }
 
 void RequestLog::RecordGatewayCall(GatewayCall call) {
@@ -304,11 +274,8 @@ void RequestLog::RecordGatewayCall(GatewayCall call) {
   // A call that is slow for another reason is logged, but its native requests may have counted it.
   const bool slow = waited || WasServedSlowly(call, threshold.value_or(kLongWait), deps_.replica);
   if (deps_.tracer != nullptr) call.trace = deps_.tracer->RecordGatewayCall(call, slow);
-  if (!slow && !call.FailedWaiting()) return gateway_calls_.push_back(call);
-  const raft::Time now = BootTime();
-  RequestRecord record = RecordOf(call);
-  Log(record, /*user=*/"", now);
-  Retain(std::move(record), slow, /*first=*/false);
+  if (!slow && !call.FailedWaiting()) return store_.AddCall(call);
+  RetainNotable(RecordOf(call), BootTime());
 }
 
 void RequestLog::Sample(const Request& request, std::size_t bytes) {
@@ -331,82 +298,33 @@ void RequestLog::Sample(const Request& request, std::size_t bytes) {
 
 void RequestLog::TopLoad::Clear() {
   for (HeavyHitters* counter : {&clients, &instances, &keys, &large}) counter->Clear();
+  delays = {};
 }
 
-void RequestLog::Log(const RequestRecord& record, const std::string& user, raft::Time now) {
-  const bool failed = record.error.code() != wire::OK;
-  LogLimit& limit = failed ? rejection_log_limit_ : slow_log_limit_;
-  std::uint64_t suppressed = 0;
-  if (!deps_.log.debugging() && !limit.Allow(now, suppressed)) return;
-  const double millis = InMillis(record.took);
-  const std::string stages = FormatStageTimes(record.stages);
-  const std::string trace = record.trace ? FormatTraceId(record.trace) : "";
-  if (deps_.log.debugging()) {
-    return deps_.log.Debug("request", {{"request_id", record.request_id},
-                                       {"operation", record.operation->name},
-                                       {"consistency", ToString(record.level)},
-                                       {"took_ms", millis},
-                                       {"stages", stages},
-                                       {"error", wire::Code_Name(record.error.code())}});
+// Without access control, a client's name stands in for its user. No user's name has a zero byte.
+void RequestLog::RetainNotable(RequestRecord record, raft::Time now) {
+  std::string owner = record.user;
+  if (owner.empty()) {
+    const auto access = deps_.replica.state().access();
+    if (access == nullptr || !access->enforced) owner = '\0' + record.client;
   }
-  if (failed) {
-    deps_.log.Info("request rejected", {{"request_id", record.request_id},
-                                        {"client", record.client},
-                                        {"user", user},
-                                        {"operation", record.operation->name},
-                                        {"key", record.key.text()},
-                                        {"error", wire::Code_Name(record.error.code())},
-                                        {"reason", record.error.message()},
-                                        {"took_ms", millis},
-                                        {"stages", stages},
-                                        {"trace_id", trace},
-                                        {"left_out", suppressed}});
-  } else {
-    deps_.log.Warn("slow request", {{"request_id", record.request_id},
-                                    {"client", record.client},
-                                    {"operation", record.operation->name},
-                                    {"consistency", ToString(record.level)},
-                                    {"key", record.key.text()},
-                                    {"took_ms", millis},
-                                    {"because", ToString(record.stages.Longest())},
-                                    {"stages", stages},
-                                    {"index", record.index},
-                                    {"quorum_by", record.quorum_by},
-                                    {"trace_id", trace},
-                                    {"left_out", suppressed}});
-  }
+  lines_.Write(record, !record.user.empty() && store_.IsQuiet(owner, record.at), now);
+  store_.AddNotable(owner, std::move(record));
 }
 
-void RequestLog::Retain(RequestRecord record, bool slow, bool first) {
-  const bool notable = IsNotable(record.error, slow);
-  std::deque<RequestRecord>& records = notable ? notable_ : first ? first_requests_ : others_;
-  if (records.size() == kMaxRecords) records.pop_front();
-  records.push_back(std::move(record));
-}
-
-std::string RequestLog::Describe(std::string_view request_id) {
+// The leader does not know for which users it has confirmed a follower's reads.
+std::string RequestLog::Describe(const RequestFilter& filter, const TraceViewer& viewer) {
   CollectGatewayCalls();
-  Json found = Json::array();
-  const auto add_if_matching = [&](const RequestRecord& record) {
-    const bool matches = record.request_id == request_id ||
-                         (record.trace && FormatTraceId(record.trace) == request_id);
-    if (matches && found.size() < kMaxListedRequests) found.push_back(ToJson(record));
-  };
-  const auto collect = [&](const std::deque<RequestRecord>& records) {
-    std::for_each(records.rbegin(), records.rend(), add_if_matching);
-  };
-  if (request_id.empty()) {
-    found = ListWithoutRetries(notable_);
-  } else {
-    collect(notable_);
-    for (const GatewayCall& call : gateway_calls_) add_if_matching(RecordOf(call));
-    collect(first_requests_);
-    collect(others_);
-    for (const ReadIndexRecord* record : read_index_log_.Find(request_id)) {
-      if (found.size() < kMaxListedRequests) found.push_back(ToJson(*record, request_id));
+  nlohmann::ordered_json json = {{"node", deps_.replica.core().id()},
+                                 {"requests", store_.Find(filter, viewer)}};
+  if (viewer) {
+    json["only_user"] = *viewer;
+  } else if (!filter.id.empty()) {
+    nlohmann::ordered_json& found = json["requests"];
+    for (const ReadIndexRecord* record : read_index_log_.Find(filter.id)) {
+      if (found.size() < RequestStore::kMaxListed) found.push_back(ToJson(*record, filter.id));
     }
   }
-  const Json json = {{"node", deps_.replica.core().id()}, {"requests", std::move(found)}};
   return JsonText(json) + "\n";
 }
 

@@ -4,6 +4,8 @@
 
 #include "client/proto/wire.pb.h"
 #include "src/format/valid_utf8.h"
+#include "src/server/tracing/blocker_log.h"
+#include "src/server/tracing/request_record.h"
 
 namespace quorate::server {
 namespace {
@@ -71,6 +73,7 @@ void SetRequestAttributes(const CompletedRequest& completed, raft::NodeId node, 
   builder.SetAttribute("quorate.node", node);
   builder.SetAttribute("quorate.term", term);
   builder.SetAttribute("quorate.request_id", request.request_id);
+  builder.SetAttribute("user.name", TracedUser(request.client->user));
   builder.SetAttribute("quorate.client", request.client->name);
   builder.SetAttribute("quorate.consistency", ToString(request.level));
   builder.SetAttribute("quorate.key_prefix", request.key.text());
@@ -79,6 +82,9 @@ void SetRequestAttributes(const CompletedRequest& completed, raft::NodeId node, 
   if (request.index != 0) builder.SetAttribute("quorate.index", request.index);
   if (completed.slow)
     builder.SetAttribute("quorate.slow_because", ToString(completed.stages.Longest()));
+  if (completed.behind != nullptr) {
+    builder.SetAttribute("quorate.behind", completed.behind->Describe());
+  }
   if (completed.error != nullptr) SetError(*completed.error, builder);
 }
 
@@ -131,7 +137,7 @@ void SpanBuilder::SetAttribute(const char* key, std::uint64_t number) {
 
 std::size_t CountSpans(const CompletedRequest& completed) {
   const auto waited = [&](Stage stage) { return completed.stages[stage] > raft::Duration(0); };
-  std::size_t spans = 1U + waited(Stage::kMemory);
+  std::size_t spans = 1U + waited(Stage::kStall) + waited(Stage::kMemory);
   if (completed.request.operation->kind == Operation::Kind::kRead) {
     return spans + waited(Stage::kConfirm) + waited(Stage::kApply) + (completed.error == nullptr);
   }
@@ -145,9 +151,13 @@ std::size_t CountSpans(const CompletedRequest& completed) {
 std::uint64_t AddSpans(const CompletedRequest& completed, std::uint64_t caller, raft::NodeId node,
                        raft::Term term, SpanBuilder& builder) {
   const Request& request = completed.request;
-  const std::uint64_t request_span = builder.Add(std::string("server.") + request.operation->name,
-                                                 caller, request.received, completed.now);
+  const raft::Time began = request.received - request.stages[Stage::kStall];
+  const std::uint64_t request_span =
+      builder.Add(std::string("server.") + request.operation->name, caller, began, completed.now);
   SetRequestAttributes(completed, node, term, builder);
+  if (const raft::Duration stalled = completed.stages[Stage::kStall]; stalled.count() > 0) {
+    builder.Add("stall", request_span, began, began + stalled);
+  }
   std::uint64_t replicate = 0;
   if (request.operation->kind == Operation::Kind::kRead) {
     AddReadSteps(completed, request_span, builder);
@@ -159,7 +169,7 @@ std::uint64_t AddSpans(const CompletedRequest& completed, std::uint64_t caller, 
 
 std::size_t CountSpans(const GatewayCall& call) {
   const auto waited = [&](Stage stage) { return call.stages[stage] > raft::Duration(0); };
-  return 1U + waited(Stage::kGateway) + waited(Stage::kMemory);
+  return 1U + waited(Stage::kStall) + waited(Stage::kGateway) + waited(Stage::kMemory);
 }
 
 void AddSpans(const GatewayCall& call, bool slow, raft::NodeId node, SpanBuilder& builder) {
@@ -169,11 +179,12 @@ void AddSpans(const GatewayCall& call, bool slow, raft::NodeId node, SpanBuilder
   builder.last().set_kind(otlp::Span::SERVER);
   builder.SetAttribute("quorate.node", node);
   builder.SetAttribute("quorate.port", call.report.port);
+  builder.SetAttribute("user.name", TracedUser(call.report.user.view()));
   builder.SetAttribute("quorate.request_id", call.report.request_id.view());
   builder.SetAttribute("quorate.key_prefix", KeyPrefix(call.report.key.view()).text());
   if (slow) builder.SetAttribute("quorate.slow_because", ToString(call.stages.Longest()));
   if (call.FailedWaiting()) SetError(call.error(), builder);
-  for (const Stage stage : {Stage::kGateway, Stage::kMemory}) {
+  for (const Stage stage : {Stage::kStall, Stage::kGateway, Stage::kMemory}) {
     const raft::Duration wait = call.stages[stage];
     if (wait > raft::Duration(0)) builder.Add(ToString(stage), call_span, at, at + wait);
     at += wait;

@@ -1,8 +1,8 @@
 // Turns a completed request into one span, with a child span for each step on this node:
 //
-//   server.put  global, memory, queue, log.sync, replicate, apply
-//   server.get  confirm, wait for apply, memory, value
-//   gateway.get  gateway, memory
+//   server.put  stall, global, memory, queue, log.sync, replicate, apply
+//   server.get  stall, confirm, wait for apply, memory, value
+//   gateway.get  stall, gateway, memory
 //
 // A step has a span only if the request reached it. log.sync and replicate run in parallel.
 #pragma once
@@ -22,6 +22,8 @@
 
 namespace quorate::server {
 
+struct Blocker;
+
 struct CompletedRequest {
   const Request& request;
   const Milestones& milestones;  // empty unless it is a write
@@ -30,6 +32,7 @@ struct CompletedRequest {
   const wire::Error* error = nullptr;  // null on success
   std::size_t reply_bytes = 0;
   bool slow = false;
+  const Blocker* behind = nullptr;
 };
 
 // Builds the spans of one trace. Not thread-safe.

@@ -4,6 +4,7 @@
 //   logger.h      structured logging, with rate limits
 //   worker.h      threads for blocking work
 //   watchdog.h    finds the threads that make no progress
+//   stall_meter.h measures stalls of the event loop
 //   slots.h       a table of objects with handles that are never reused
 //   histogram.h   histograms with exponential buckets
 #pragma once

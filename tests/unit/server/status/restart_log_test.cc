@@ -7,7 +7,7 @@
 #include <nlohmann/json.hpp>
 
 #include "client/common/scratch_directory.h"
-#include "src/server/status/stall_meter.h"
+#include "src/server/util/stall_meter.h"
 
 namespace quorate::server::restart_log_test {
 namespace {
@@ -47,6 +47,21 @@ TEST_F(Restarts, KeepsALimitedNumberForTenMinutes) {
   for (int i = 1; i < 250; ++i) Start(static_cast<std::uint64_t>(i), i);
   EXPECT_EQ(nlohmann::json::parse(Json(Start(250, 250))).size(), RestartLog::kMaxRestarts);
   EXPECT_EQ(nlohmann::json::parse(Json(Start(251, 900))).size(), 1U);
+}
+
+TEST(StallMeter, NoticesAStallBeforeItsTimerRuns) {
+  StallMeter meter;
+  meter.OnDeadline(raft::Time(5'000'000));
+  const raft::Time due = meter.NextDeadline();
+  const raft::Time early = due + Stall::kMinLength - raft::Duration(1);
+  EXPECT_FALSE(meter.LatestAt(early).HasBacklogAt(early));
+  const raft::Time resumed = due + raft::Duration(800'000);
+  EXPECT_TRUE(meter.LatestAt(resumed).HasBacklogAt(resumed));
+  const Stall stall = meter.LatestAt(resumed + Stall::kBacklogTime);
+  EXPECT_FALSE(stall.HasBacklogAt(resumed + Stall::kBacklogTime));
+  EXPECT_EQ(stall.OverlapWith(raft::Time(0), raft::Time::max()), raft::Duration(800'000));
+  EXPECT_EQ(stall.OverlapWith(resumed, raft::Time::max()), raft::Duration(0));
+  EXPECT_EQ(meter.Take().longest, raft::Duration(800'000));
 }
 
 TEST(StallMeter, ReportsTheLongestDelayOnce) {

@@ -29,6 +29,7 @@ TEST(RequestSpans, AreAsManyAsWereCounted) {
       if (step > 2) milestones.committed = Time(130);
       Stages stages;
       if (step % 2 == 0) stages[Stage::kGlobal] = stages[Stage::kMemory] = Time(5);
+      if (step % 3 == 0) stages[Stage::kStall] = Time(5);
       if (step > 0) stages[Stage::kConfirm] = Time(20);
       if (step > 1) stages[Stage::kApply] = Time(20);
       const CompletedRequest completed{request, milestones, stages, Time(200),

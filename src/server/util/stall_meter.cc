@@ -1,4 +1,4 @@
-#include "src/server/status/stall_meter.h"
+#include "src/server/util/stall_meter.h"
 
 #include <algorithm>
 #include <cstdint>
@@ -22,7 +22,9 @@ std::optional<raft::Duration> ThreadCpuWait() {
 
 // Any timer of the loop restarts the interval, which saves wake-ups for this one.
 void StallMeter::OnDeadline(raft::Time now) {
-  longest_ = std::max(longest_, now - next_.value_or(now));
+  const raft::Time due = next_.value_or(now);
+  longest_ = std::max(longest_, now - due);
+  if (now - due >= Stall::kMinLength) latest_ = {.began = due, .ended = now};
   next_ = now + kStallTimerInterval;
 }
 
