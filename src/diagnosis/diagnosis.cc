@@ -47,6 +47,7 @@ Findings Diagnose(const Histories& nodes) {
                           FindFullLinks,
                           FindLargeRequests,
                           FindContention,
+                          FindDelayingRequests,
                           FindHotClients,
                           FindStaleNodes,
                           FindUnreadyNodes,

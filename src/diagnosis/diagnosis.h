@@ -23,7 +23,7 @@
 //   contention_rules.cc  keys whose writers keep losing conflicts
 //   history_rules.cc    the removal of old versions, the size limit, and history that is off
 //   backup_rules.cc     overdue backups
-//   wait_rules.cc       calls that wait long in a gateway
+//   wait_rules.cc       requests that wait long in a gateway, or behind an expensive one
 //   global_rules.cc     a wait of global prefixes that is too short
 //   hold_rules.cc       holds of the feature version
 //   capacity_rules.cc   a database near its size limit, and memory near its budget
@@ -91,6 +91,7 @@ void FindFullLinks(const Histories& nodes, Findings& findings);
 void FindStalledReplication(const Histories& nodes, Findings& findings);
 void FindLargeRequests(const Histories& nodes, Findings& findings);
 void FindContention(const Histories& nodes, Findings& findings);
+void FindDelayingRequests(const Histories& nodes, Findings& findings);
 void FindHotClients(const Histories& nodes, Findings& findings);
 void FindStaleNodes(const Histories& nodes, Findings& findings);
 void FindClockSkew(const Histories& nodes, Findings& findings);

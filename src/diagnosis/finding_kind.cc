@@ -68,6 +68,7 @@ constexpr std::array kKinds = {
     Row(Kind::kLargeValues, "LARGE VALUES", Explains::kElectionsAndTimeouts, Node::kPoorLeader),
     Row(Kind::kHugeScan, "HUGE SCAN", Explains::kTimeouts, Node::kPoorLeader),
     Row(Kind::kContention, "CONTENTION", Explains::kNothing, Node::kMayLead),
+    Row(Kind::kDelaysOthers, "DELAYS OTHERS", Explains::kTimeouts, Node::kMayLead),
     Row(Kind::kHotKey, "HOT KEY", Explains::kTimeouts, Node::kMayLead),
     Row(Kind::kHotClient, "HOT CLIENT", Explains::kTimeouts, Node::kMayLead),
     Row(Kind::kLongWaits, "LONG WAITS", Explains::kTimeouts, Node::kMayLead),

@@ -58,6 +58,7 @@ enum class Kind : std::uint8_t {
   kLargeValues,
   kHugeScan,
   kContention,
+  kDelaysOthers,
   kHotKey,
   kHotClient,
   kLongWaits,

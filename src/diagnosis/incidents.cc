@@ -198,7 +198,7 @@ constexpr std::array kReplays = {
     Replay{FindSlowLinks, 3, 11'000, 0},   Replay{FindLossyLinks, 5, 10'000, 25'000},
     Replay{FindClockSkew, 5, 8000, 6000},  Replay{FindLargeRequests, 5, 3000, 6000},
     Replay{FindHotClients, 5, 6000, 2000}, Replay{FindFullLinks, 5, 8000, 7000},
-    Replay{FindContention, 5, 3000, 7000}};
+    Replay{FindContention, 5, 3000, 7000}, Replay{FindDelayingRequests, 5, 3000, 27'000}};
 
 // Whether the rule could not have found the fault much before `first_seen`, because the history of
 // some node had only just begun.

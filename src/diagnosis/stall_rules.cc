@@ -9,6 +9,8 @@ namespace quorate::diagnosis {
 namespace {
 
 constexpr double kShortStallMs = 150;
+// A process that was suspended for this long, rather than short of CPU, is reported even once.
+constexpr double kLongSuspensionMs = 500;
 constexpr double kStallWindowMs = 60'000;
 constexpr std::size_t kRepeatedStalls = 3;
 constexpr std::size_t kFrequentStalls = 8;
@@ -60,7 +62,10 @@ std::string DescribeStalls(const Histories& nodes, const NodeHistory& node, cons
   const std::vector<Stall> stalls = StallsOf(node, period);
   double longest = 0;
   for (const Stall& stall : stalls) longest = std::max(longest, stall.period.length());
-  if (longest < kLongStallMs && !AreRepeated(nodes, node, period, stalls)) return "";
+  const bool is_long = std::ranges::any_of(stalls, [](const Stall& stall) {
+    return stall.period.length() >= (stall.starved ? kLongStallMs : kLongSuspensionMs);
+  });
+  if (!is_long && !AreRepeated(nodes, node, period, stalls)) return "";
   const std::string length = FormatMsOrSeconds(Milliseconds(longest));
   if (stalls.size() == 1) return "stalled for " + length;
   return "stalled " + std::to_string(stalls.size()) + " times for up to " + length;

@@ -286,6 +286,37 @@ TEST_F(DoctorIncidents, ShortStallsMustRepeat) {
   EXPECT_EQ(Ended(), "");
 }
 
+TEST_F(DoctorIncidents, OneSuspensionOfHalfASecondIsReported) {
+  At(1, 3).update({{"stall_ms", 750}, {"cpu_wait_ms", 700}});
+  EXPECT_EQ(Current() + Ended(), "");
+  At(1, 3)["cpu_wait_ms"] = 2;
+  EXPECT_EQ(Current(), "STOOD STILL 1");
+}
+
+TEST_F(DoctorIncidents, ARequestDelaysOthersForLongOrRepeatedly) {
+  const auto delay = [&](std::uint64_t node, int ago, int ms, const char* client) {
+    At(node, ago)["delays"] = {{"operation", "delete_range"},
+                               {"key", "old/\n"},
+                               {"user", "batch"},
+                               {"client", client},
+                               {"longest_us", 1000 * ms}};
+  };
+  delay(1, 2, 120, "cleaner");
+  delay(1, 5, 130, "cleaner");
+  EXPECT_EQ(Current() + Ended(), "");
+  delay(1, 8, 110, "cleaner");
+  delay(2, 8, 140, "");  // a follower does not know the client
+  ASSERT_EQ(Found().size(), 1U);
+  EXPECT_EQ(Found().front().description,
+            R"(delete_range "old/\n" of user batch by client "cleaner" made other requests wait )"
+            "for up to 130.0 ms");
+  for (const int ago : {2, 5, 8}) At(1, ago).erase("delays");
+  delay(1, 70, 530, "cleaner");
+  EXPECT_TRUE(Found().empty());
+  ASSERT_EQ(Incidents().size(), 1U);
+  EXPECT_EQ(Incidents().front().kind, Kind::kDelaysOthers);
+}
+
 TEST_F(DoctorIncidents, ABusyMachineIsNotAccused) {
   Stall(2, 5, 270);
   EXPECT_EQ(Current() + Ended(), "");
