@@ -5,6 +5,7 @@ See docs/operations/troubleshooting.md. All nodes listen on 127.0.0.1."""
 
 import argparse
 import random
+import shlex
 import signal
 import sys
 import time
@@ -23,10 +24,12 @@ def practise(names: list[str], healthy_seconds: float) -> None:
         for fault, nodes in inject(cluster, faults):
             print(fault.description + (f" (nodes: {', '.join(map(str, sorted(nodes)))})" if nodes else ""))
         pages = ", ".join(f"http://{node.host}:{node.http_port}/" for node in cluster)
+        variables = {"QUORATE_ENDPOINTS": cluster.endpoints(), **cluster.environment}
+        exports = "".join(f"  export {name}={shlex.quote(value)}\n" for name, value in variables.items())
+        console = "" if any(fault.has_users for fault in faults) else f"or open {pages}\n"  # TLS needs a certificate
         print(
             f"The leader was node {leader.id}. In another terminal:\n\n"
-            f"  export QUORATE_ENDPOINTS={cluster.endpoints()}\n  {BIN / 'quorate'} doctor\n\n"
-            f"or open {pages}\nPress Ctrl-C to stop.",
+            f"{exports}  {BIN / 'quorate'} doctor\n\n{console}Press Ctrl-C to stop.",
             flush=True,
         )
         time.sleep(3600)  # as long as the load runs

@@ -3,6 +3,7 @@
 import contextlib
 import dataclasses
 import os
+import shlex
 import signal
 import subprocess
 import threading
@@ -10,11 +11,12 @@ import time
 from typing import Callable, Iterator, Sequence
 
 import nemesis
-from cluster import BIN, Cluster, ClusterError, Node, free_ports
+from cluster import BIN, Cluster, ClusterError, Node, free_ports, tls_environment
 from nemesis.clocks import offset
 from processes import DIE_WITH_PARENT, spawn
 
 NEW_MEMBER = 4
+TENANTS = ("shop", "reports")  # the users of a fault with `has_users`, each with its name as its prefix
 
 
 @dataclasses.dataclass(frozen=True)
@@ -26,11 +28,13 @@ class Fault:
     also: tuple[str, ...] = ()  # other findings that are true of these nodes
     traits: str = ""  # words that practice_score.CONFLICTS refers to
     needs: str = ""  # a nemesis that must be prepared
+    has_users: bool = False  # the cluster needs TLS and access control
 
 
-def start_process(cluster: Cluster, command: list[str]) -> subprocess.Popen[bytes]:
-    """Starts a command. Its process group is killed when the cluster stops."""
-    process = spawn(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+def start_process(cluster: Cluster, command: list[str], user: str = "") -> subprocess.Popen[bytes]:
+    """Starts a command, as `user` or as the default client. Its process group is killed when the cluster stops."""
+    credentials = tls_environment(cluster.directory / "certs", user) if user else cluster.environment
+    process = spawn(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, env={**os.environ, **credentials})
 
     def end() -> None:
         with contextlib.suppress(ProcessLookupError):
@@ -137,6 +141,33 @@ def large_values(cluster: Cluster, _: Node, __: Node) -> set[int]:
     return set()
 
 
+def repeat_transaction(cluster: Cluster, user: str, operations: list[str], deadline: str, pause: float) -> None:
+    """Runs `quorate txn` as the user until the cluster stops, with a pause of that many seconds between two."""
+    text = shlex.quote("\n".join(["then", *operations]))
+    cli = shlex.join([str(BIN / "quorate"), "--endpoints", cluster.endpoints(), "--deadline", deadline, "txn", "-"])
+    start_process(
+        cluster, [*DIE_WITH_PARENT, "sh", "-c", f"while :; do echo {text} | {cli}; sleep {pause}; done"], user
+    )
+
+
+def user_timeouts(cluster: Cluster, _: Node, __: Node) -> set[int]:
+    """Both users sort a range in a transaction. Such writes take turns, and only one user has a short deadline."""
+    for user, keys in (("reports", 90_000), ("shop", 20_000)):
+        start_cli(
+            cluster, "bench", "--prefix", f"{user}/", "--keys", str(keys), "--preload", "--duration", "1ms"
+        ).wait()
+    for user, deadline, pause in (("reports", "1m", 0.0), ("shop", "250ms", 0.3)):
+        latest = f"get --prefix {user}/ --sort-by index --descending --limit 10"
+        repeat_transaction(cluster, user, [latest, f"incr {user}/runs"], deadline, pause)
+    return set()
+
+
+def contention(cluster: Cluster, _: Node, __: Node) -> set[int]:
+    load = ("--workload", "ycsb-f", "--prefix", "stock/", "--keys", "1", "--clients", "64")
+    start_cli(cluster, "bench", *load, "--duration", "1h")
+    return set()
+
+
 def paused_node(_: Cluster, __: Node, follower: Node) -> set[int]:
     follower.pause()
     return {follower.id}
@@ -150,6 +181,10 @@ def short_pauses(cluster: Cluster, _: Node, follower: Node) -> set[int]:
 
     repeat(cluster, 2, pause)
     return {follower.id}
+
+
+def paused_leader(cluster: Cluster, leader: Node, follower: Node) -> set[int]:
+    return short_pauses(cluster, follower, leader)
 
 
 def killed_node(_: Cluster, __: Node, follower: Node) -> set[int]:
@@ -237,9 +272,20 @@ FAULTS = {
     "huge-scan": Fault(
         "a client scans all keys repeatedly", huge_scan, ("HUGE SCAN",), ("LARGE VALUES", "HOT CLIENT"), "load"
     ),
+    "user-timeouts": Fault(
+        "the transactions of the user shop time out, and nobody else has errors",
+        user_timeouts,
+        ("DELAYS OTHERS",),
+        ("LARGE VALUES", "HOT CLIENT"),
+        "load writes tls",
+        has_users=True,
+    ),
     "frozen": Fault("the cluster is frozen", frozen, ("FROZEN",), traits="frozen"),
     "hot-client": Fault(
         "a client increments one key at full speed", hot_client, ("HOT CLIENT", "HOT KEY"), traits="load writes"
+    ),
+    "contention": Fault(
+        "many writers read and replace one key", contention, ("CONTENTION",), ("HOT CLIENT", "HOT KEY"), "load writes"
     ),
     "large-values": Fault("a client writes 1 MB values", large_values, ("LARGE VALUES",), traits="load writes"),
     "slow-disk": Fault(
@@ -264,7 +310,10 @@ FAULTS = {
     "isolated-leader": Fault(
         "the leader can reach no other node", isolated_leader, ("ISOLATED",), traits="cut isolated leader"
     ),
-    "short-pauses": Fault("a follower is paused for 300 ms every 2 s", short_pauses, ("STOOD STILL",)),
+    "short-pauses": Fault("a follower is paused for 300 ms every 2 s", short_pauses, ("STOOD STILL",), traits="pauses"),
+    "paused-leader": Fault(
+        "the leader is paused for 300 ms every 2 s", paused_leader, ("STOOD STILL",), traits="pauses"
+    ),
     "paused-node": Fault("a follower is paused (SIGSTOP)", paused_node, ("SILENT",), traits="down"),
     "killed-node": Fault("a follower is killed", killed_node, ("DOWN",), traits="down"),
     "crash-loop": Fault("a follower is killed every 5 s", crash_loop, ("CRASH LOOP",), ("DOWN",), "crashes"),
@@ -275,15 +324,29 @@ FAULTS = {
 }
 
 
+def add_users(cluster: Cluster) -> None:
+    """Afterwards, Cluster.quorate() runs as an administrator."""
+    for user in TENANTS:
+        cluster.administer("role", "set", user, "--grant", f"read,write:{user}/")
+        cluster.administer("user", "set", user, "--roles", user)
+    cluster.restrict()
+    cluster.environment = cluster.operator
+
+
 @contextlib.contextmanager
 def loaded_cluster(faults: Sequence[Fault], rate: int) -> Iterator[Cluster]:
     """A running cluster in which these faults can be injected, with a client that sends `rate` requests a second."""
     # Otherwise a slow leader would transfer leadership, which would hide the fault.
     cluster = Cluster(3, network="proxy", flags=("--hand-over-when-slow", "off"))
+    has_users = any(fault.has_users for fault in faults)
     try:
         nemesis.prepare(cluster, [fault.needs for fault in faults if fault.needs])
+        if has_users:
+            cluster.secure("--clients", ",".join(("client", *TENANTS)))
         with cluster:
             cluster.wait_ready()
+            if has_users:
+                add_users(cluster)
             start_cli(
                 cluster, "bench", "--workload", "ycsb-a", "--keys", "1000", "--rate", str(rate), "--duration", "1h"
             )

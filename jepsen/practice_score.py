@@ -33,6 +33,9 @@ CONFLICTS = [
     ("elections", "crashes"),
     ("elections", "down"),
     ("elections", "cut"),
+    ("pauses", "pauses"),
+    ("tls", "link"),  # the proxy cannot drop single messages of an encrypted stream
+    ("tls", "cut"),
 ]
 # Two faults with these traits leave no majority, at least at times.
 TAKES_A_VOTER = {"cut", "down", "crashes"}
