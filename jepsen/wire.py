@@ -325,6 +325,7 @@ class Reply:
     create_index: int = 0  # these three: of a get
     version: int = 0
     lease: int = 0
+    failed_key: bytes = b""  # of a transaction with a false comparison
 
     @property
     def ok(self):
@@ -364,6 +365,7 @@ def parse_reply(header, body):
     reply.existed = bool(first(fields, 11)) if 11 in fields else None
     reply.explained, reply.repeated = 5 in fields, bool(first(fields, 6))
     reply.create_index, reply.version, reply.lease = first(fields, 8), first(fields, 9), first(fields, 10)
+    reply.failed_key = first(fields, 12, b"")
     if 2 in fields:
         reply.certificate = parse_certificate(fields[2][-1])
     return reply

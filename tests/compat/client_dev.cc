@@ -46,4 +46,9 @@ void ChooseFaults() {
   const testing::Cluster cluster({.fault_seed = 7, .faults = {"slow", "revoked"}});
 }
 
+// Added in 0.22.0.
+bool HasAge(const CallEvent& event) {
+  return event.certificate && event.certificate->age;
+}
+
 }  // namespace quorate::compat_dev

@@ -1,4 +1,4 @@
-"""The wire fields of feature versions 20 to 22. They are encoded by number, so that a schema change cannot hide a break."""
+"""The wire fields of feature versions 20 to 23. They are encoded by number, so that a schema change cannot hide a break."""
 
 import unittest
 
@@ -138,6 +138,11 @@ class Fields(unittest.TestCase):
         self.assertTrue(self.write(wire.encode((CHANGE_HISTORY, wire.encode((1, b"history/"))))).ok)
         replies = [self.connection.put(key, b"", DEADLINE_MS) for key in (b"history/a", b"history/a", b"other")]
         self.assertEqual([reply.existed for reply in replies], [False, True, None])
+
+    def test_a_false_comparison_names_its_key(self):
+        false = wire.encode((1, wire.encode((1, wire.encode((1, b"large"))), (3, 1))))
+        replies = [self.write(wire.encode((RANGE_TRANSACTION, transaction))) for transaction in (false, b"")]
+        self.assertEqual([reply.failed_key for reply in replies], [b"large", b""])
 
     def test_the_handshake_names_the_feature_version_of_the_cluster(self):
         self.assertEqual(self.connection.cluster_feature_version, self.connection.feature_version)

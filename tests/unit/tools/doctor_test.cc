@@ -327,6 +327,24 @@ TEST_F(Doctor, NamesTheClockThatNobodyAgreesWith) {
   EXPECT_EQ(Kinds(), "CLOCK");
 }
 
+TEST_F(Doctor, NamesContentionOnlyIfManyWritersKeepLosing) {
+  const auto lose = [&](int seconds, const char* key, int conflicts, int writers) {
+    Alter(1, seconds, [&](Json& second) {
+      second["conflicts"] = {
+          {"name", key}, {"count", conflicts}, {"of", conflicts}, {"writers", writers}};
+    });
+  };
+  lose(kSeconds, "loop", 9'000, 8);
+  EXPECT_EQ(Kinds(), "");
+  lose(1, "start", 60, 30);
+  EXPECT_EQ(Kinds(), "");
+  lose(4, "ho\nt", 400, 24);
+  lose(1, "other", 500, 12);
+  ASSERT_EQ(Kinds(), "CONTENTION");
+  EXPECT_EQ(Found()[0].description,
+            "\"ho\\nt\": 24 or more writers compete, and lost 1,700 conflicts within 10 seconds");
+}
+
 TEST_F(Doctor, NamesAHotKey) {
   const auto ask = [](Json& second) {
     second["client"] = {{"name", "batch-7"}, {"count", 17'012}, {"of", 17'162}};
