@@ -25,12 +25,13 @@ Incident MakeIncident(Kind kind, std::string description, std::set<std::uint64_t
           std::move(description),
           std::move(nodes),
           Milliseconds(period.ended),
+          Milliseconds(std::max(period.began, period.ended)),
           Milliseconds(std::max(period.length(), 0.0)),
           period.at_least};
 }
 
 Period PeriodOf(const Incident& incident) {
-  return {(incident.ended_ago + incident.duration).count(), incident.ended_ago.count()};
+  return {incident.began_ago.count(), incident.ended_ago.count()};
 }
 
 // How long ago the examined part of the node's history begins.
@@ -48,6 +49,7 @@ double EarliestHistoryStart(const Histories& nodes) {
 struct Series {
   Period period;
   std::size_t count = 0;
+  double total = 0;  // the sum of the events' lengths
 };
 
 // `events` must be oldest first. Events before `known_since` may be missing.
@@ -58,10 +60,22 @@ std::vector<Series> GroupIntoSeries(const std::vector<Period>& events, double ga
     if (all.empty() || !all.back().period.IsNear(event, gap)) all.push_back({event});
     Series& series = all.back();
     series.period.ended = event.ended;
+    series.total += std::max(event.length(), 0.0);
     if (++series.count > 1 && series.period.began + gap > known_since)
       series.period.at_least = true;
   }
   return all;
+}
+
+// The node worked between the events of the series, so only their own lengths count.
+Incident MakeDowntime(Kind kind, std::string text, const NodeHistory& node, const Series& series) {
+  Incident incident = MakeIncident(kind, std::move(text), {node.id()}, series.period);
+  incident.duration = Milliseconds(series.total);
+  if (series.count > 1) {
+    incident.description += "; it was unavailable for " + FormatDuration(incident.duration) +
+                            " of " + FormatDuration(Milliseconds(series.period.length()));
+  }
+  return incident;
 }
 
 void AddRestarts(const Histories& nodes, const NodeHistory& node, const Findings& current,
@@ -93,7 +107,7 @@ void AddRestarts(const Histories& nodes, const NodeHistory& node, const Findings
         text +=
             (series.period.at_least ? " at least " : " ") + std::to_string(series.count) + " times";
       }
-      incidents.push_back(MakeIncident(wording.kind, text, {node.id()}, series.period));
+      incidents.push_back(MakeDowntime(wording.kind, text, node, series));
     }
   }
 }
@@ -107,8 +121,8 @@ void AddStalls(const Histories& nodes, const NodeHistory& node, const Findings& 
                           HasFindingFor(current, node.id(), {Kind::kStoodStill});
     const std::string stalls = DescribeStalls(nodes, node, series.period);
     if (reported || stalls.empty()) continue;
-    incidents.push_back(MakeIncident(Kind::kStoodStill, NameNodes({node.id()}) + " " + stalls,
-                                     {node.id()}, series.period));
+    incidents.push_back(
+        MakeDowntime(Kind::kStoodStill, NameNodes({node.id()}) + " " + stalls, node, series));
   }
 }
 

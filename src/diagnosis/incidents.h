@@ -15,8 +15,11 @@ struct Incident {
   std::string description;        // what happened, without the times below
   std::set<std::uint64_t> nodes;  // the nodes at fault, if they are known
   Milliseconds ended_ago{0};      // how long before the histories were taken it ended
-  Milliseconds duration{0};       // 0 if it is unknown, or if the incident is a single event
-  bool at_least = false;          // its start was not recorded, so `duration` is a lower bound
+  Milliseconds began_ago{0};
+  // Without the time between repeated restarts or stalls. It is 0 if it is unknown, or if the
+  // incident is a single event.
+  Milliseconds duration{0};
+  bool at_least = false;  // its start was not recorded, so `duration` is a lower bound
 };
 
 // The most recent incident comes first.

@@ -121,6 +121,30 @@ TEST_F(DoctorIncidents, ACrashLoopEnds) {
   EXPECT_EQ(Ended(), "CRASH 2");
 }
 
+TEST_F(DoctorIncidents, RepeatedRestartsLastAsLongAsTheirDowntime) {
+  for (const char* cause : {"crash", "shutdown"}) {
+    Build(3, 300);
+    for (const int ago : {152, 100}) Restart(2, cause, ago, ago - 2);
+    const std::vector<Incident> incidents = Incidents();
+    ASSERT_EQ(incidents.size(), 1U);
+    EXPECT_EQ(incidents[0].duration.count(), 4000);
+    EXPECT_TRUE(incidents[0].description.ends_with("2 times; it was unavailable for 4.0 s of 54 s"))
+        << incidents[0].description;
+  }
+}
+
+TEST_F(DoctorIncidents, RepeatedStallsLastAsLongAsTheirSum) {
+  At(3, 80)["late_ms"] = At(3, 60)["late_ms"] = 2000;
+  ASSERT_EQ(Ended(), "STOOD STILL 3");
+  EXPECT_NEAR(Incidents()[0].duration.count(), 4000, 100);
+}
+
+TEST_F(DoctorIncidents, EachCrashOfASeriesExplainsItsElection) {
+  for (const int ago : {112, 70}) Restart(2, "crash", ago, ago - 2);
+  Set(1, 111, 0, "/term", 2);
+  EXPECT_EQ(Ended(), "CRASH 2");
+}
+
 TEST_F(DoctorIncidents, CrashesThatFollowTheLeaderAreOneLoop) {
   for (const int id : {1, 2, 3})
     Restart(static_cast<std::uint64_t>(id), "crash", 20 - 5 * id, 19 - 5 * id);
