@@ -30,8 +30,8 @@ Json ChartSamplesJson(const NodeHistory& node, std::size_t seconds) {
   Json samples = Json::array();
   for (const Json* sample : node.Last(seconds)) {
     Json kept = Json::object();
-    for (const char* field : {"at_ms", "age_ms", "writes", "reads", "read_levels", "syncs", "late",
-                              "refused", "client", "key"}) {
+    for (const char* field : {"at_ms", "late_ms", "leader", "age_ms", "writes", "reads",
+                              "read_levels", "syncs", "late", "refused", "client", "key"}) {
       if (const auto found = sample->find(field); found != sample->end()) kept[field] = *found;
     }
     samples.push_back(std::move(kept));

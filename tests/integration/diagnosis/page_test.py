@@ -108,6 +108,8 @@ class ThreeNodes(ClusterTest):
             self.assertLessEqual({"at_ms", "findings", "incidents", "requests"}, document.keys())
             self.assertEqual([member["zone"] for member in document["members"]], ["zone-1", "zone-2", "zone-3"])
             self.assertLessEqual({"role", "lag", "age_ms", "disk_free_bytes"}, document["members"][0].keys())
+        document = overview(self.cluster[1], lambda found: "seconds" in found["members"][0])
+        self.assertLessEqual({"late_ms", "leader"}, document["members"][0]["seconds"][0].keys())
 
     def test_merged_history_equals_the_members_own(self):
         def times(document):
@@ -194,6 +196,22 @@ class ThreeNodes(ClusterTest):
             self.assertEqual(page.complaints, [])
             page.press("#pause")
             self.check_outage(page)
+
+    @needs_browser
+    def test_a_page_whose_node_hangs_warns_before_its_request_ends(self):
+        node = self.cluster[1]
+        self.addCleanup(self.cluster.wait_ready)
+        self.addCleanup(node.resume)
+        with Console() as page:
+            page.visit(node)
+            page.run("AbortSignal.timeout = (timeout => ms => timeout(ms < 5000 ? ms : 1e9))(AbortSignal.timeout)")
+            seen = page.text("#source")
+            page.wait(f"document.getElementById('source').textContent !== {json.dumps(seen)}", TIMEOUT)
+            node.pause()
+            page.wait_text("#health", "This node is not responding")
+            page.keep("hanging")
+            node.resume()
+            page.wait("!document.body.classList.contains('stale')", TIMEOUT)
 
     def check_controls(self, page):
         self.assertRegex(page.text("#throughput"), r"\d/s.*\d\d:\d\d")  # both axes

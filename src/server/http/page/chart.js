@@ -1,6 +1,6 @@
 // Draws one time series chart with its axes and legend.
 import {el} from "./dom.js";
-import {clock, sum} from "./format.js";
+import {atLeast, clock, nodeList, sum} from "./format.js";
 
 const HEIGHT = 170, TOP = 10, BOTTOM = HEIGHT - 22, LEFT = 58, RIGHT = 6;
 const MIN_LABEL_WIDTH = 70;
@@ -46,11 +46,27 @@ function lines(series, x, y) {
     value == null ? "" : values[i - 1] != null ? `L${x(i + .5)} ${y(value)}` : `M${x(i)} ${y(value)}H${x(values[i + 1] == null ? i + 1 : i + .5)}`).join("")}));
 }
 
+function shading({missing}, x) {
+  return el("path", {class: "missing", d: missing.map((nodes, i) => nodes.length ? `M${x(i)} ${TOP}H${x(i + 1)}V${BOTTOM}H${x(i)}z` : "").join("")});
+}
+
+function legend(chart, series, time, index) {
+  const missing = time.missing[index];
+  return el("p", {id: `${chart.id}-said`, class: "legend"},
+    el("span", {class: "dim"}, `At ${clock(time.start + index * time.step)}`),
+    series.map(({name, colour, values}) => el("span", {class: `key ${colour}`}, `${name} `,
+      el("b", {}, atLeast(chart.format, values[index], chart.additive && missing.length)))),
+    missing.length > 0 && el("span", {class: "toned warn"}, `data missing from ${nodeList(missing)}`));
+}
+
+const describeEmpty = ({subject}, {missing}) => `No ${subject} in ${missing.some((nodes) => nodes.length) ? "the available statistics" : "this period"}`;
+
 // The interval under a pointer that is `offset` pixels from the chart's left edge.
 export const intervalAt = (offset, width, count) => Math.floor((offset - LEFT) / (width - LEFT - RIGHT) * count);
 
-// `chart` is {id, title, unit, format, stacked, logarithmic, empty, series: [{name, colour, values}]}.
-// `time` is {start, step, count}, and `cursor` is the index of the selected interval, or null.
+// `chart` is {id, title, unit, subject, format, stacked, logarithmic, additive, series: [{name, colour, values}]}. The values of an
+// additive chart are sums over the nodes. `time` is {start, step, count, missing}, where `missing` has the nodes that lack
+// statistics in each interval. `cursor` is the index of the selected interval, or null.
 export function drawChart(chart, time, cursor, width) {
   const series = chart.series.filter(({values}) => values.some((value) => value > 0));
   const heights = chart.stacked ? Array.from({length: time.count}, (_, i) => sum(series, ({values}) => values[i]))
@@ -64,14 +80,13 @@ export function drawChart(chart, time, cursor, width) {
     el("h3", {}, chart.title, " ", el("span", {}, chart.unit)),
     el("svg", {id: chart.id, class: "chart", tabindex: 0, role: "img", viewBox: `0 0 ${width} ${HEIGHT}`,
       "aria-label": `${chart.title}, ${chart.unit}`, "aria-describedby": `${chart.id}-said`},
+    shading(time, x),
     (series.length ? axis.ticks : [0]).map((tick) => [
       el("path", {class: "grid", d: `M${LEFT} ${y(tick)}H${width - RIGHT}`}),
       el("text", {x: LEFT - 6, y: y(tick), dy: 4, "text-anchor": "end"}, tick ? chart.format(tick) : "0")]),
     timeAxis(time, width),
     (chart.stacked ? stackedBars : lines)(series, x, y),
-    !series.length && el("text", {x: (LEFT + width) / 2, y: BOTTOM / 2, "text-anchor": "middle"}, chart.empty),
+    !series.length && el("text", {x: (LEFT + width) / 2, y: BOTTOM / 2, "text-anchor": "middle"}, describeEmpty(chart, time)),
     cursor != null && el("path", {class: "cursor", d: `M${x(cursor + .5)} ${TOP}V${BOTTOM}`})),
-    el("p", {id: `${chart.id}-said`, class: "legend"},
-      el("span", {class: "dim"}, `At ${clock(time.start + shown * time.step)}`),
-      series.map(({name, colour, values}) => el("span", {class: `key ${colour}`}, `${name} `, el("b", {}, chart.format(values[shown]))))));
+    legend(chart, series, time, shown));
 }

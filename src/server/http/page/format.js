@@ -6,6 +6,7 @@ export const sum = (items, valueOf) => items.reduce((total, item) => total + (va
 export const count = (value) => value == null ? "–" : value.toLocaleString("en");
 export const plural = (value, one, many = `${one}s`) => `${count(value)} ${value === 1 ? one : many}`;
 export const rate = (value) => value == null ? "–" : `${digits(value)}/s`;
+export const atLeast = (format, value, incomplete) => (incomplete && value != null ? "≥ " : "") + format(value);
 export const clock = (ms) => new Date(ms).toLocaleTimeString("en-GB");
 export const capitalize = (text) => text.charAt(0).toUpperCase() + text.slice(1);
 export const nodeList = (ids) => `${ids.length === 1 ? "node" : "nodes"} ${new Intl.ListFormat("en-GB").format(ids.map(String))}`;
@@ -19,6 +20,7 @@ export function duration(us) {
 }
 
 export function bytes(value) {
+  if (value == null) return "–";
   const power = Math.min(Math.floor(Math.log2(Math.max(value, 1)) / 10), 5);
   return `${digits(value / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB", "PiB"][power]}`;
 }

@@ -1,6 +1,7 @@
 // The console's entry point. It polls /cluster on the node that served the page, and handles input. Reading order:
 //
 //   summary.js, members.js, charts.js, requests.js   the sections of the page
+//   source.js                                        fetches the overview
 //   history.js                                       the samples behind the charts
 //   chart.js, dom.js, format.js                      drawing and formatting
 import {intervalAt} from "./chart.js";
@@ -10,10 +11,10 @@ import {clock} from "./format.js";
 import {History} from "./history.js";
 import {showMembers} from "./members.js";
 import {showRequests} from "./requests.js";
+import {fetchOverview} from "./source.js";
 import {healthOf, showSummary} from "./summary.js";
 
 const POLL_MS = 2000;
-const TIMEOUT_MS = 15000;
 const TOGGLES = new Set(["member", "request", "rows"]);
 
 // The user's choices. A button sets the field that its action names.
@@ -21,9 +22,10 @@ const view = {node: "all", statistic: "p99", minutes: "5", member: null, request
 const history = new History();
 let overview = null;
 let failure = "";
+let overdue = false;  // the next overview is late
 
 function showHealth() {
-  const [tone, text] = failure ? ["bad", failure] : healthOf(overview);
+  const [tone, text] = failure ? ["bad", failure] : healthOf(overview, overdue);
   byId("health").className = tone;
   patch(byId("health"), text);
   document.body.classList.toggle("stale", Boolean(failure));
@@ -50,27 +52,20 @@ function render() {
   if (focused) byId(focused)?.focus({preventScroll: true});  // its row may have moved
 }
 
-// Returns the overview, or a sentence that explains why there is none.
-async function fetchOverview(path) {
-  try {
-    const response = await fetch(path, {signal: AbortSignal.timeout(TIMEOUT_MS)});
-    if (response.ok) {
-      const result = await response.json(), self = result.members.find(({id}) => id === result.node);
-      return self.reachable ? result : `This node cannot use its own client port: ${self.error}`;
-    }
-    const reason = (await response.text()).trim().slice(0, 300);
-    return response.status === 503 ? `This node is unavailable: ${reason}` : `This node answered with status ${response.status}: ${reason}`;
-  } catch {
-    return "This node is not responding. Open the console of another member";
-  }
+function showOverdue(reason) {
+  if (view.paused) return;
+  overdue = true;
+  failure = reason ?? failure;
+  render();
 }
 
 // A paused or hidden page sends no requests.
 async function poll(needsHistory) {
   try {
     if (view.paused || document.hidden) return;
-    const result = await fetchOverview(needsHistory ? "cluster/history" : "cluster");
+    const result = await fetchOverview(needsHistory ? "cluster/history" : "cluster", showOverdue);
     if (view.paused) return;
+    overdue = false;
     failure = typeof result === "string" ? result : "";
     if (!failure) {
       overview = result;

@@ -37,7 +37,7 @@ function diskCell(member) {
 function columns(overview, history, view) {
   const ifReachable = (cell) => (member) => member.reachable ? cell(member) : null;
   const hasLeader = overview.members.some(({role}) => role === "leader");  // otherwise the commit index is unknown
-  const load = (member) => perSecond(history.recent([member.id], overview.at_ms), (sample) => sample.writes.count + sample.reads.count);
+  const load = (member) => perSecond(history.recent(member.id, overview.at_ms), (sample) => sample.writes.count + sample.reads.count);
   return [
     {name: "Node", style: "wide", cell: (member) => [
       button("member", member.id, {"aria-expanded": view.member === String(member.id)}, `Node ${member.id}`),

@@ -1,7 +1,7 @@
 // The top of the page: health, notices, key figures, findings, global prefixes and incidents.
 import {keyCount, keyCountAge, memoryBudget, memoryShare} from "./capacity.js";
 import {badge, byId, el, patch, withCode} from "./dom.js";
-import {bytes, capitalize, clock, duration, nodeList, plural, rate} from "./format.js";
+import {atLeast, bytes, capitalize, clock, duration, nodeList, plural, rate} from "./format.js";
 import {mean, perSecond} from "./history.js";
 import {isRunningElsewhere, isVoter, stateOf} from "./members.js";
 
@@ -13,13 +13,14 @@ const HOW_TO_SIGN_IN = "Findings, charts and slow requests are hidden, because t
   "import that file into the browser, and restart the browser. The console does not accept passwords.";
 
 // Returns [tone, text]. The page never reports health that it could not check.
-export function healthOf({members, findings, incidents}) {
+export function healthOf({members, findings, incidents}, overdue) {
   if (findings?.length) {
     const names = new Set(findings.map(({finding, nodes}) => finding + (nodes.length ? ` (${nodeList(nodes)})` : "")));
     return ["bad", `${plural(findings.length, "problem")} found: ${[...names].join(", ")}`];
   }
   const troubled = members.filter((member) => stateOf(member).tone !== "good");
   if (troubled.length) return ["warn", troubled.map((member) => `Node ${member.id}: ${stateOf(member).text.toLowerCase()}`).join(". ")];
+  if (overdue) return ["warn", "The update is overdue, so the state of the cluster is unknown. This node or another member is slow to answer"];
   if (!findings) return ["unknown", "All members are ready. A diagnosis needs administrator permission"];
   const unchecked = members.filter((member) => !member.seconds);
   if (unchecked.length) return ["unknown", `No problems found, but ${nodeList(ids(unchecked))} returned no statistics`];
@@ -78,12 +79,11 @@ function memoryTile(members, findings) {
 }
 
 function tiles({members, at_ms: now, findings}, history) {
-  const reachable = members.filter((member) => member.reachable), recent = history.recent(ids(members), now);
-  const missing = ids(members.filter((member) => !member.seconds));
+  const reachable = members.filter((member) => member.reachable), recent = history.recent(null, now);
   const load = (name, field) => {
     const latency = mean(recent, (sample) => sample[field]);
-    const note = missing.length ? `without ${nodeList(missing)}` : latency != null && `mean latency ${duration(latency)}`;
-    return tile(`${name}, last 10 s`, rate(perSecond(recent, (sample) => sample[field].count)), note);
+    const note = recent.missing.length ? `data missing from ${nodeList(recent.missing)}` : latency != null && `mean latency ${duration(latency)}`;
+    return tile(`${name}, last 10 s`, atLeast(rate, perSecond(recent, (sample) => sample[field].count), recent.missing.length), note);
   };
   const zones = new Set(members.map(({zone}) => zone).filter(Boolean));
   return [
