@@ -25,6 +25,7 @@ quorate_library(quorate_tools
   kv/transaction_text.cc kv/txn.cc kv/watch.cc
   kv/descendants.cc kv/elect.cc kv/history.cc kv/lease.cc kv/lock_holder.cc kv/range_text.cc kv/supervised_command.cc
   kv/delete_batch.cc kv/delete_output.cc kv/lock_deadline.cc kv/writes.cc
+  trace/clock_offsets.cc trace/log_file.cc trace/log_index.cc trace/log_line.cc trace/run_starts.cc
   trace/logs.cc trace/merged_logs.cc trace/trace.cc
   verify/check.cc verify/digest.cc verify/report.cc verify/row_names.cc verify/verify.cc
   HEADERS <nlohmann/json.hpp> <quorate/client.h>)

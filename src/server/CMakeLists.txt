@@ -64,7 +64,7 @@ quorate_library(quorate_server
   net/own_socket.cc net/socket_stats.cc net/transport_security.cc
   peer/handshake.cc peer/message_validation.cc peer/peer_inbound.cc peer/peer_lane.cc peer/peer_prober.cc
   peer/admission.cc peer/etcd_urls.cc peer/link_watchdog.cc peer/peer_transport.cc peer/recorded_address.cc
-  peer/strangers.cc
+  peer/clock_reporter.cc peer/strangers.cc
   protocol/errors.cc protocol/member_list.cc protocol/membership_errors.cc protocol/operations.cc protocol/read_consistency.cc
   protocol/reply_body.cc protocol/required_feature.cc protocol/scan_page_writer.cc protocol/session_memory.cc
   protocol/stages.cc protocol/command_traits.cc protocol/command_validation.cc protocol/known_fields.cc
@@ -91,7 +91,7 @@ quorate_library(quorate_server
   tracing/collector_url.cc tracing/otlp_exporter.cc tracing/read_index_log.cc tracing/request_log.cc tracing/request_spans.cc
   tracing/blocker_log.cc tracing/request_lines.cc tracing/request_record.cc tracing/request_store.cc
   tracing/gateway_call.cc tracing/resource.cc tracing/retry_after.cc tracing/span_queue.cc tracing/tracer.cc
-  util/log_output.cc util/logger.cc util/stall_meter.cc util/watchdog.cc util/worker.cc
+  util/log_clock.cc util/log_output.cc util/logger.cc util/stall_meter.cc util/watchdog.cc util/worker.cc
   watch/watch_schedule.cc watch/watch_set.cc
   ${OTLP_PB}.cc ${OTLP_PB}.h
   HEADERS <boost/asio/io_context.hpp> <boost/asio/ip/tcp.hpp> <boost/asio/steady_timer.hpp> <boost/asio/write.hpp>
@@ -102,7 +102,7 @@ target_link_libraries(quorate_server
   PRIVATE quorate_flags quorate_page)
 quorate_split_rare_code(quorate_server config/ leader_transfer/ lifecycle/ "serve\\.cc" startup/ "metrics/.*famil"
                         "status/(certificate_report|key_count_worker|replica_verifier|restart_log|role_reporter|stats_history)"
-                        "peer/(admission|handshake|strangers)" "tracing/(collector_url|otlp_exporter|retry_after)")
+                        "peer/(admission|clock_reporter|handshake|strangers)" "tracing/(collector_url|otlp_exporter|retry_after)")
 add_dependencies(quorate_server_rare server_proto_headers)
 
 add_executable(quorated main.cc)

@@ -1,38 +1,28 @@
 // tools/trace: the commands that follow events across nodes. Reading order:
 //
-//   trace.cc       trace: the latency breakdown of one request
-//   logs.cc        logs: prints the logs of several nodes as one
-//   merged_logs.h  parses and merges logs, correcting for clock skew
+//   trace.cc         trace: the latency breakdown of one request
+//   logs.cc          logs: prints the logs of several nodes as one
+//   log_file.h       reads a log file in pieces
+//   log_line.h       parses a line
+//   log_index.h      the first pass over a file, which collects what it says about clocks
+//   run_starts.h     aligns the uptimes of the nodes' processes
+//   clock_offsets.h  estimates the error of each clock
+//   merged_logs.h    this file: the second pass, which merges the files
 #pragma once
 
-#include <chrono>
-#include <cstdint>
-#include <string>
+#include <functional>
 #include <string_view>
 #include <vector>
 
+#include "tools/trace/log_file.h"
+#include "tools/trace/log_index.h"
+
 namespace quorate::tools {
 
-// One node's log, in text or JSON format. A line without a timestamp, such as the output of another
-// program, gets the time of the previous line.
-struct NodeLog {
-  struct Line {
-    std::chrono::milliseconds at{0};  // Unix time by the node's clock
-    std::string text;
-  };
-  std::uint64_t node = 0;  // 0 if no line names the node
-  std::vector<Line> lines;
-  // How far this node's clock is ahead of the others. MergeLogs() subtracts it.
-  std::chrono::milliseconds clock_offset{0};
-};
-
-NodeLog ParseNodeLog(std::string_view text);
-
-// Sets each `clock_offset`. All nodes learn of a new leader at nearly the same moment and log it
-// with the term, so the median of their timestamps serves as the reference.
-void EstimateClockOffsets(std::vector<NodeLog>& logs);
-
-// Returns all lines in the order of their corrected times. The views point into `logs`.
-std::vector<std::string_view> MergeLogs(const std::vector<NodeLog>& logs);
+// Passes the text of all files to `write`, in the order of the corrected times. `logs` has the
+// index of each file. The lines of one file keep their order, and a line without a timestamp, such
+// as the output of another program, stays with the previous line.
+void MergeLogs(std::vector<LogFile>& files, const std::vector<LogIndex>& logs,
+               const std::function<void(std::string_view)>& write);
 
 }  // namespace quorate::tools

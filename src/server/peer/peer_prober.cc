@@ -54,8 +54,7 @@ std::uint64_t PeerProber::RecordPing(raft::NodeId peer, raft::Time now) {
   return last_number_;
 }
 
-void PeerProber::OnPong(raft::NodeId peer, std::uint64_t number, raft::Duration clock_difference,
-                        raft::Time now) {
+void PeerProber::OnPong(raft::NodeId peer, std::uint64_t number, PeerClock clock, raft::Time now) {
   const auto found = records_.find(peer);
   if (found == records_.end()) return;
   Record& record = found->second;
@@ -65,8 +64,12 @@ void PeerProber::OnPong(raft::NodeId peer, std::uint64_t number, raft::Duration 
   const raft::Duration round_trip = now - ping->at;
   record.unanswered.erase(ping);
   // The peer read its clock about half a round trip ago.
-  record.samples.push_back({now, round_trip, clock_difference + round_trip / 2});
+  clock.error = round_trip / 2;
+  clock.wall_difference += clock.error;
+  clock.uptime_difference += clock.error;
+  record.samples.push_back({now, round_trip, clock.wall_difference});
   LinkStats& link = links_[peer];
+  link.clock = clock.run != 0 ? std::optional(clock) : std::nullopt;
   link.last_pong = now;
   link.round_trips.Observe(static_cast<std::uint64_t>(round_trip.count()));
   link.lowest_round_trip = std::min(round_trip, link.lowest_round_trip.value_or(round_trip));

@@ -33,6 +33,14 @@ struct LinkRejection {
   bool unconfirmed = false;      // the peer cannot reach this node at its address
 };
 
+// A peer's clocks minus this node's.
+struct PeerClock {
+  raft::Duration wall_difference{0};
+  raft::Duration uptime_difference{0};
+  std::uint64_t run = 0;    // the peer's RunId(), or 0 if its release reports no uptime
+  raft::Duration error{0};  // the most that either difference is wrong by
+};
+
 // The link to one peer, as seen from this node. A recent `last_heard` without a recent `last_pong`
 // means that only the direction from the peer to this node works.
 struct LinkStats {
@@ -63,6 +71,7 @@ struct LinkStats {
   std::optional<raft::Time> last_ping;   // from the peer
   std::optional<raft::Time> last_pong;
   std::optional<raft::Duration> clock_offset;  // the peer's wall clock minus this node's
+  std::optional<PeerClock> clock;              // from the last pong, if that named a run
   NodeLatency reported;                        // cleared after 5 s without a report
   Placement placement;                         // from the last ping, however old
   LinkRejection rejection;
@@ -81,10 +90,9 @@ class PeerProber {
 
   // Records that a ping is being sent. Returns its number, which the pong echoes.
   std::uint64_t RecordPing(raft::NodeId peer, raft::Time now);
-  // Records the pong to ping `number`. `clock_difference` is the wall clock in the pong minus this
-  // node's wall clock on arrival. Late and duplicate pongs are ignored.
-  void OnPong(raft::NodeId peer, std::uint64_t number, raft::Duration clock_difference,
-              raft::Time now);
+  // Records the pong to ping `number`. `clock` has the clocks in the pong minus this node's on
+  // arrival. Late and duplicate pongs are ignored.
+  void OnPong(raft::NodeId peer, std::uint64_t number, PeerClock clock, raft::Time now);
   void OnLatencyReport(raft::NodeId peer, const NodeLatency& latency, raft::Time now);
   void OnPing(raft::NodeId peer, Placement placement, raft::Time now);
   void OnHeard(raft::NodeId peer, raft::Time now, std::size_t bytes = 0);

@@ -190,6 +190,7 @@ void Monitor::Sweep(raft::Duration loop_delay, const LoopStalls& stalls) {
   SampleKeys();
   SampleIdempotency(deps_);
   table_shortage_.Check(BootTime(), deps_.log);
+  clocks_.Sweep(deps_.transport.prober().links(), BootTime(), deps_.log);
   deps_.metrics.resident_bytes = memory::ResidentBytes();
   deps_.metrics.joint_configuration = deps_.replica.core().configuration().joint();
   deps_.metrics.state_lost = deps_.replica.core().state_lost();

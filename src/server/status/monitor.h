@@ -22,6 +22,7 @@
 #include "raft/types.h"
 #include "src/server/config/exposure.h"
 #include "src/server/net/descriptor_shortage.h"
+#include "src/server/peer/clock_reporter.h"
 #include "src/server/status/key_count_worker.h"
 #include "src/server/status/stats_history.h"
 
@@ -91,6 +92,7 @@ class Monitor {
   StatsHistory history_;
   KeyCountWorker key_count_;
   TableShortageWarning table_shortage_;
+  ClockReporter clocks_;
 };
 
 }  // namespace quorate::server

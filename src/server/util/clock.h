@@ -2,6 +2,7 @@
 //
 //   clock.h       this file: the node's clocks
 //   logger.h      structured logging, with rate limits
+//   log_clock.h   the times of log lines
 //   worker.h      threads for blocking work
 //   watchdog.h    finds the threads that make no progress
 //   stall_meter.h measures stalls of the event loop

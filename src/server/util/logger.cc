@@ -26,8 +26,7 @@ std::string Quoted(std::string_view text) {
 }
 
 // "2026-11-23T16:10:00.123Z"
-std::string Timestamp(spdlog::log_clock::time_point when) {
-  const auto since = when.time_since_epoch();
+std::string Timestamp(std::chrono::microseconds since) {
   const auto millis = std::chrono::duration_cast<std::chrono::milliseconds>(since).count() % 1000;
   const std::time_t seconds = std::chrono::duration_cast<std::chrono::seconds>(since).count();
   std::tm utc{};
@@ -65,6 +64,19 @@ std::string TextValue(const Field& field) {
   return quoted + '"';
 }
 
+void AppendField(std::string& line, const Field& field, bool json) {
+  line += json ? "," + Quoted(field.key) + ":" + JsonValue(field)
+               : fmt::format(" {}={}", Escape(field.key), TextValue(field));
+}
+
+// tools/trace/log_line.cc parses these fields from the end of the line.
+void AppendMark(std::string& line, raft::Duration uptime, std::chrono::milliseconds step,
+                bool json) {
+  AppendField(line, {"run", RunId()}, json);
+  AppendField(line, {"uptime_ms", uptime.count() / 1000}, json);
+  if (step.count() != 0) AppendField(line, {"clock_step_ms", step.count()}, json);
+}
+
 }  // namespace
 
 Logger::Logger(LogFormat format, spdlog::level::level_enum level, raft::NodeId node)
@@ -77,6 +89,7 @@ Logger::Logger(LogFormat format, spdlog::level::level_enum level, raft::NodeId n
                                                    spdlog::async_overflow_policy::overrun_oldest);
   logger_->set_level(level);
   recent_->set_pattern(kLine);
+  mark_due_ = true;
 }
 
 Logger::Logger(LogFormat format, spdlog::level::level_enum level, raft::NodeId node,
@@ -95,7 +108,10 @@ Logger::~Logger() {
 
 std::optional<storage::Error> Logger::WriteTo(const std::string& file,
                                            std::chrono::milliseconds patience) {
-  return output_->SwitchTo(file, patience);
+  auto error = output_->SwitchTo(file, patience);
+  ++files_;
+  mark_due_ = true;
+  return error;
 }
 
 std::string Logger::Recent() const {
@@ -121,6 +137,11 @@ void Logger::Error(std::string_view message, Fields fields) const {
   Log(spdlog::level::err, message, fields);
 }
 
+void Logger::LogWithMark(spdlog::level::level_enum level, std::string_view message,
+                         Fields fields) const {
+  Log(level, message, fields, /*with_mark=*/true);
+}
+
 bool Logger::Flush() const {
   if (threads_ == nullptr) {
     logger_->flush();
@@ -136,24 +157,29 @@ bool Logger::Flush() const {
 }
 
 void Logger::Log(spdlog::level::level_enum level, std::string_view message,
-                 std::span<const Field> fields) const {
+                 std::span<const Field> fields, bool with_mark) const {
   if (!logger_->should_log(level)) return;
-  const std::string time = Timestamp(spdlog::log_clock::now());
+  const std::lock_guard lock(order_mutex_);
+  const ClockReading now = ReadClocks();
+  const std::string time = Timestamp(now.wall);
   const auto name = spdlog::level::to_string_view(level);
   const raft::Term term = term_.load(std::memory_order_relaxed);
   std::string line;
-  if (format_.load(std::memory_order_relaxed) == LogFormat::kJson) {
+  const bool json = format_.load(std::memory_order_relaxed) == LogFormat::kJson;
+  if (json) {
     line = fmt::format(R"({{"time":"{}","level":"{}","node":{},"term":{},"message":{})", time,
                        std::string_view(name.data(), name.size()), node_, term, Quoted(message));
-    for (const Field& field : fields) {
-      line += "," + Quoted(field.key) + ":" + JsonValue(field);
-    }
-    line += "}";
   } else {
     line = fmt::format("{} {:<7} node={} term={} {}", time,
                        std::string_view(name.data(), name.size()), node_, term, Escape(message));
-    for (const Field& field : fields) line += fmt::format(" {}={}", Escape(field.key), TextValue(field));
   }
+  for (const Field& field : fields) AppendField(line, field, json);
+  const std::chrono::milliseconds step = steps_.StepAt(now);
+  if (mark_due_.exchange(false) || with_mark || step.count() != 0) {
+    AppendMark(line, now.uptime, step, json);
+  }
+  if (json) line += "}";
+  if (!with_mark) ++ordinary_lines_;
   const spdlog::string_view_t text(line.data(), line.size());
   if (recent_ != nullptr) recent_->log(spdlog::details::log_msg("", level, text));
   ++lines_;

@@ -18,6 +18,7 @@
 
 #include "base/result.h"
 #include "raft/types.h"
+#include "src/server/util/log_clock.h"
 
 namespace spdlog::details {
 class thread_pool;
@@ -51,7 +52,8 @@ struct Field {
 
 // Every line carries the time (UTC), level, node and term. Lines are written to stderr by a thread
 // of their own: a reader that stops reading costs lines (the oldest), never a heartbeat.
-// Thread-safe.
+// The first line of a process or file, and the first after the wall clock was set, end with a mark
+// (log_clock.h). Thread-safe.
 class Logger {
  public:
   using Fields = std::initializer_list<Field>;
@@ -81,13 +83,18 @@ class Logger {
   void Warn(std::string_view message, Fields fields = {}) const;
   void Warn(std::string_view message, std::span<const Field> fields) const;
   void Error(std::string_view message, Fields fields = {}) const;
+  // Logs a line that ends with a mark.
+  void LogWithMark(spdlog::level::level_enum level, std::string_view message, Fields fields) const;
+  // How many lines were logged other than with LogWithMark(), and how often a file was opened.
+  std::uint64_t ordinary_lines() const { return ordinary_lines_; }
+  std::uint64_t files() const { return files_; }
   // Waits until what was logged is written: before the process ends. Returns false if the output
   // has been blocked for a second. The destructor would then block too.
   bool Flush() const;
 
  private:
   void Log(spdlog::level::level_enum level, std::string_view message,
-           std::span<const Field> fields) const;
+           std::span<const Field> fields, bool with_mark = false) const;
 
   std::atomic<LogFormat> format_;
   const raft::NodeId node_;
@@ -97,6 +104,13 @@ class Logger {
   std::shared_ptr<spdlog::sinks::ringbuffer_sink<std::mutex>> recent_;
   std::shared_ptr<LogOutput> output_;
   mutable std::atomic<std::uint64_t> lines_{0};
+  mutable std::atomic<std::uint64_t> ordinary_lines_{0};
+  std::atomic<std::uint64_t> files_{0};
+  mutable std::atomic<bool> mark_due_{false};
+  // Held from reading the clocks until the line is queued, so that lines keep the order of their
+  // times. It guards `steps_`.
+  mutable std::mutex order_mutex_;
+  mutable ClockStepDetector steps_;
   std::shared_ptr<spdlog::logger> logger_;
 };
 

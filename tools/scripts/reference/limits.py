@@ -471,7 +471,7 @@ SECTIONS = {
         Limit("Password in `--secret-file` or `--new-secret-file`", WIRE, "kMaxSecretBytes", size, "Exit code 2"),
         Limit("Certificate, key or CA file", "client/tls/pem_file.h", "kMaxPemFileBytes", size, "The file is rejected"),
         Limit("Input of `quorate txn`", "tools/kv/txn.cc", "kMaxText", size, "Exit code 2"),
-        Limit("File of `quorate logs`", "tools/trace/logs.cc", "kMaxLogFileBytes", size, "Exit code 1"),
+        Limit("File of `quorate logs`", "tools/trace/log_file.h", "kMaxLogFileBytes", size, "Exit code 1"),
         Limit("Line of an import", "tools/import/source.h", "kMaxLineBytes", size, "The import reports an error"),
         Limit("Row of a CSV import", "tools/import/csv_reader.h", "kMaxRowBytes", size, "The import reports an error"),
         Limit(

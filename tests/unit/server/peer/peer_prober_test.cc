@@ -24,7 +24,7 @@ class PeerProberTest : public ::testing::Test {
     const std::uint64_t number = links_.RecordPing(kPeer, now_);
     const raft::Duration way{
         static_cast<std::int64_t>(static_cast<double>(round_trip.count()) * back)};
-    links_.OnPong(kPeer, number, ahead - way, now_ + round_trip);
+    links_.OnPong(kPeer, number, {.wall_difference = ahead - way}, now_ + round_trip);
     now_ += seconds(1);
   }
   void SecondWithoutAnswer() {
