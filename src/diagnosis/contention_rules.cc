@@ -34,7 +34,7 @@ Contention MeasureContention(const Histories& nodes) {
       const double writers = busiest->value("writers", 0.0);
       if (writers < kMinCompetingWriters) continue;
       const double conflicts = busiest->value("count", 0.0);
-      found.conflicts_by_key[busiest->value("name", "")] += conflicts;
+      found.conflicts_by_key[busiest->value("key", "")] += conflicts;
       found.conflicts += conflicts;
       found.writers = std::max(found.writers, writers);
     }

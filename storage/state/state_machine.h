@@ -11,12 +11,12 @@
 //   history/          past versions of the keys under one prefix (history.h)
 //   ranges/           the parts of range transactions that change no state (range_shape.h)
 //   global/           the global prefixes, and the notices of their writes (written_keys.h)
-//   commands/         command execution, sessions, leases, TTL expiry and access control
-//   (execute.h) watch/            the recent changes, for watches (change_log.h) db/ the
-//   implementation on RocksDB: applying, flushing, compacting (database.h) values/           long
-//   values, which RocksDB stores apart from their keys (value_reference.h) memory/           the
-//   memtable and the record cache (memtable.h) env/              write throttling, and RocksDB's
-//   file systems and plug-ins (apply_throttle.h)
+//   commands/         command execution, sessions, leases, TTL expiry and access control (execute.h)
+//   watch/            the recent changes, for watches (change_log.h)
+//   db/               the implementation on RocksDB: applying, flushing, compacting (database.h)
+//   values/           long values, which RocksDB stores apart from their keys (value_reference.h)
+//   memory/           the memtable and the record cache (memtable.h)
+//   env/              write throttling, and RocksDB's file systems and plug-ins (apply_throttle.h)
 #pragma once
 
 #include <cstdint>

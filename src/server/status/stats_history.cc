@@ -130,7 +130,8 @@ void AddConflictFields(std::uint64_t failed_comparisons, const ConflictTracker& 
   if (failed_comparisons > 0) second["failed_comparisons"] = failed_comparisons;
   if (conflicts.total() == 0) return;
   const ConflictTracker::Busiest busiest = conflicts.FindBusiest();
-  second["conflicts"] = {{"name", std::string(busiest.key.substr(0, kKeptKeyBytes))},
+  // A support bundle removes every field with the name "key".
+  second["conflicts"] = {{"key", std::string(busiest.key.substr(0, kKeptKeyBytes))},
                          {"count", busiest.conflicts},
                          {"of", conflicts.total()},
                          {"writers", busiest.writers}};

@@ -64,7 +64,7 @@ class Contention(unittest.TestCase):
         self.assertEqual(total(self.node, METRIC), 3)
         self.wait_for_samples(3)
         conflicts = [second["conflicts"] for second in self.samples() if "conflicts" in second]
-        self.assertEqual(({one["name"] for one in conflicts}, sum(one["count"] for one in conflicts)), ({"k"}, 2))
+        self.assertEqual(({one["key"] for one in conflicts}, sum(one["count"] for one in conflicts)), ({"k"}, 2))
 
     def test_doctor_names_many_writers_but_no_lock_or_small_loop(self):
         self.compete(b"loop", writers=8, rounds=100)
@@ -79,6 +79,10 @@ class Contention(unittest.TestCase):
             return self.contention()
 
         self.assertIn("hot", wait_until(compete_and_ask, TIMEOUT, "doctor reports no contention")[0])
+        bundle = self.cluster.directory / "bundle.json"
+        self.cluster.quorate("doctor", "--bundle", bundle)
+        self.assertIn('"writers"', bundle.read_text())
+        self.assertNotIn('"hot', bundle.read_text())
 
 
 if __name__ == "__main__":

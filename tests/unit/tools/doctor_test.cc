@@ -331,7 +331,7 @@ TEST_F(Doctor, NamesContentionOnlyIfManyWritersKeepLosing) {
   const auto lose = [&](int seconds, const char* key, int conflicts, int writers) {
     Alter(1, seconds, [&](Json& second) {
       second["conflicts"] = {
-          {"name", key}, {"count", conflicts}, {"of", conflicts}, {"writers", writers}};
+          {"key", key}, {"count", conflicts}, {"of", conflicts}, {"writers", writers}};
     });
   };
   lose(kSeconds, "loop", 9'000, 8);
