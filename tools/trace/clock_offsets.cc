@@ -39,6 +39,10 @@ struct ClockGroup {
 struct ClockGroups {
   std::vector<ClockGroup> all;
   std::map<const LogStretch*, std::size_t> index_of;
+
+  bool FollowsPlacedGroup(const ClockGroup::Entry& entry) const {
+    return entry.previous != nullptr && all[entry.previous_group].placed;
+  }
 };
 
 double MedianTime(std::vector<double> times) {
@@ -66,24 +70,36 @@ void AddToClockGroups(LogIndex& log, const RunStarts& starts, ClockGroups& group
   }
 }
 
+// If a node's lines would go back in time, the clocks were set back while the nodes were stopped.
+// The group then moves to just after the last line before it.
+void KeepAfterEarlierRuns(ClockGroup& group, const ClockGroups& groups) {
+  double latest_end = -std::numeric_limits<double>::infinity();
+  double earliest_start = std::numeric_limits<double>::infinity();
+  bool goes_back = false;
+  for (const auto& [node, entry] : group.entries) {
+    if (!groups.FollowsPlacedGroup(entry) || !entry.previous->run) continue;
+    const double end = entry.previous->last - entry.previous->offset;
+    const double start = entry.stretch->first - entry.stretch->offset;
+    latest_end = std::max(latest_end, end);
+    earliest_start = std::min(earliest_start, start);
+    goes_back = goes_back || start < end;
+  }
+  if (goes_back) group.Shift(earliest_start - latest_end - 1);
+}
+
 // Assumes that most clocks were right when their logs began, and were not set during a restart.
 // Between two clocks, it trusts the one whose process has been running longer.
 void PlaceByWallClocks(ClockGroup& group, const ClockGroups& groups) {
-  std::vector<std::pair<double, double>> votes;            // a shift, and the uptime of its process
-  double limit = std::numeric_limits<double>::infinity();  // keeps it after the earlier groups
+  std::vector<std::pair<double, double>> votes;  // a shift, and the uptime of its process
   for (const auto& [node, entry] : group.entries) {
-    const LogStretch& stretch = *entry.stretch;
-    const bool follows = entry.previous != nullptr && groups.all[entry.previous_group].placed;
-    const double expected = follows ? entry.previous->offset : 0;
-    votes.emplace_back(expected - stretch.offset, stretch.uptime);
-    if (follows && entry.previous->run) {
-      limit = std::min(limit, stretch.first - stretch.offset - (entry.previous->last - expected));
-    }
+    const double expected = groups.FollowsPlacedGroup(entry) ? entry.previous->offset : 0;
+    votes.emplace_back(expected - entry.stretch->offset, entry.stretch->uptime);
   }
   std::ranges::sort(votes);
   const auto& lower = votes[(votes.size() - 1) / 2];
   const auto& upper = votes[votes.size() / 2];
-  group.Shift(std::min((lower.second > upper.second ? lower : upper).first, limit));
+  group.Shift((lower.second > upper.second ? lower : upper).first);
+  KeepAfterEarlierRuns(group, groups);
   group.placed = true;
 }
 

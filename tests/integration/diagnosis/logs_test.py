@@ -94,7 +94,9 @@ class Memory(unittest.TestCase):
             file.write(text + last)
             file.flush()
             script = 'exec "$0" logs ' + ('<(cat "$1")' if piped else '"$1"')
-            with subprocess.Popen(["bash", "-c", script, BIN / "quorate", file.name], stdout=subprocess.PIPE) as program:
+            with subprocess.Popen(
+                ["bash", "-c", script, BIN / "quorate", file.name], stdout=subprocess.PIPE
+            ) as program:
                 self.assertTrue(program.stdout.read(len(text)) == text)
                 with open(f"/proc/{program.pid}/status", encoding="ascii") as status:
                     peak = int(re.search(r"VmHWM:\s*(\d+)", status.read())[1])

@@ -81,13 +81,12 @@ class Figures(unittest.TestCase):
 
     def legends(self, chart):
         """The chart's legend at each of its 60 intervals, without the time."""
-        self.page.run("document.getElementById('throughput').focus()")
-        self.page.key("Home")
-        legends = []
-        for _ in range(60):
-            legends.append(self.page.text(f"#{chart}-said")[len("At 12:00:00") :])
-            self.page.key("ArrowRight")
-        return legends
+        return self.page.run(
+            f"""["Home", ...Array(59).fill("ArrowRight")].map(key => {{
+                document.getElementById("charts").dispatchEvent(new KeyboardEvent("keydown", {{key}}));
+                return document.getElementById("{chart}-said").textContent.slice("At 12:00:00".length);
+            }})"""
+        )
 
     def shading(self):
         return self.page.run("[...document.querySelectorAll('.chart .missing')].map(path => path.getBBox().width > 0)")
