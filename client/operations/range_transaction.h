@@ -12,10 +12,11 @@ namespace quorate::internal {
 
 inline constexpr Operation kExecute{.name = "transaction", .has_plain_form = true};
 inline constexpr Operation kExecuteRange{.name = "range_transaction"};
+inline constexpr Operation kTransactCommit{.name = kExecuteRange.name, .is_commit = true};
 
 RangeTransaction ToRangeTransaction(const Transaction& transaction);
 
-// `operation` is one of the two above.
+// `operation` is one of those above.
 CallPtr NewTransaction(const Operation& operation, const RangeTransaction& transaction,
                        const WriteOptions& o);
 

@@ -72,6 +72,8 @@ bool Attaches(const wire::RangeTransaction& transaction) {
 // A repeat in another session must not report that it has attached a key.
 std::uint64_t FingerprintOf(const Operation& operation, const std::string& encoded,
                             const WriteOptions& o) {
+  // Each run of a transaction's function may write something else.
+  if (operation.is_commit) return Fnv1a64("transact");
   Command command;
   const bool attaches = o.session && (o.attach || !command.ParseFromString(encoded) ||
                                       Attaches(command.range_transaction()));
@@ -90,6 +92,7 @@ void AddIdempotencyKey(internal::Call& call, const WriteOptions& o) {
   Command field;
   field.mutable_idempotency()->set_key(key);
   field.mutable_idempotency()->set_fingerprint(FingerprintOf(call.operation, command, o));
+  field.mutable_idempotency()->set_commit_only(call.operation.is_commit);
   static_cast<void>(field.AppendToString(&command));
   call.write.has_idempotency_key = true;
 }

@@ -38,13 +38,18 @@ inline bool HoldsForAllCalls(const Error& error) {
   }
 }
 
-// Extends the error of one call to all calls with its key. A final error stays final, so that retry
-// loops still end.
-inline void IncludeEarlierCalls(Error& error) {
-  if (error.maybe_applied() || HoldsForAllCalls(error)) return;
+// For an error that says nothing about other calls with its key. A final error stays final, so that
+// retry loops still end.
+inline void MarkEarlierCallUnknown(Error& error) {
+  if (error.maybe_applied()) return;
   error.earlier_call_unknown = true;
   if (error.error_class == ErrorClass::kNotExecuted) error.error_class = ErrorClass::kUnknown;
   error.detail += kEarlierCallText;
+}
+
+// Extends the error of one call to all calls with its key.
+inline void IncludeEarlierCalls(Error& error) {
+  if (!HoldsForAllCalls(error)) MarkEarlierCallUnknown(error);
 }
 
 // The class that the error had before IncludeEarlierCalls().

@@ -185,6 +185,7 @@ void AddCommand(Json& json, std::string_view data) {
   if (command.notice() != 0) json["notice"] = command.notice();
   if (command.has_opening()) json["opens_session"] = true;
   if (command.has_idempotency()) AddKey(json, "idempotency_key", command.idempotency().key());
+  if (command.idempotency().commit_only()) json["commit_only"] = true;
   if (command.has_put()) {
     json["command"] = "put";
     AddKey(json, "key", command.put().key());

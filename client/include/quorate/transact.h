@@ -116,6 +116,10 @@ struct TransactOptions {
   int max_attempts = 0;  // 0: as many as fit into the timeout
   quorate::Cancellation cancellation{};
   std::string traceparent{};  // as in CallOptions
+  // At most 255 bytes. For an hour after a commit with this key, every Transact() of this user with
+  // the same key applies nothing and reports that commit, whatever its function would do. Only a
+  // commit uses the key up. After an error, see Error::earlier_call_unknown.
+  std::string idempotency_key{};
 
   TransactOptions& Timeout(std::chrono::milliseconds value) { return timeout = value, *this; }
   TransactOptions& Session(const quorate::Session& value) { return session = value, *this; }
@@ -124,6 +128,7 @@ struct TransactOptions {
     return cancellation = value, *this;
   }
   TransactOptions& Traceparent(std::string_view value) { return traceparent = value, *this; }
+  TransactOptions& IdempotencyKey(std::string_view value) { return idempotency_key = value, *this; }
 };
 
 struct TransactReply {
@@ -132,6 +137,9 @@ struct TransactReply {
   int attempts = 0;            // the number of snapshots that the function ran on
   Token token{};               // of `revision`
   Token snapshot{};            // the state that the last attempt read
+  // The idempotency key already had this commit. It may be that of another call, so discard what
+  // the function has computed, if it ran at all. `snapshot` is empty.
+  bool repeated = false;
 };
 
 }  // namespace quorate

@@ -285,6 +285,10 @@ Validation<wire::Error> ValidateIdempotency(const Command& command) {
     return Invalid(
         "an idempotency key applies only to writes of keys and leases, without `opening`");
   }
+  if (command.idempotency().commit_only() &&
+      (!command.has_range_transaction() || !command.range_transaction().otherwise().empty())) {
+    return Invalid("commit_only applies only to a range transaction without `otherwise`");
+  }
   const std::string& key = command.idempotency().key();
   if (key.empty()) return Invalid("the idempotency key is empty");
   return ValidateSize("idempotency key", key.size(), wire::kMaxIdempotencyKeyBytes);

@@ -307,7 +307,7 @@ void LimitStoredResult(const wire::Command& command, std::uint64_t limit, Applie
 template <typename Function>
 Status ExecuteIdempotent(const wire::Command& command, const MutationContext& context,
                          Applied& applied, const Function& execute) {
-  IdempotentWrite write(command, context.keys);
+  IdempotentWrite write(command, context.keys, context.features);
   QUORATE_RETURN_IF_ERROR(RunOrDefer(context, applied, [&]() -> Status {
     const Result<bool> admitted = write.Admit(applied);
     if (!admitted) return Forward(admitted);

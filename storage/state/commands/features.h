@@ -37,6 +37,7 @@ inline constexpr std::uint32_t kOneTransaction = 23;
 inline constexpr std::uint32_t kKnownVersions = 23;  // using a key's version needs its history
 inline constexpr std::uint32_t kKeptSessions = 23;   // a write that keeps a lease keeps a session
 inline constexpr std::uint32_t kExistingRoles = 23;  // users name only roles that exist
+inline constexpr std::uint32_t kCommitKeys = 23;     // Idempotency.commit_only
 }  // namespace feature
 
 // The features that every member supports, according to the last applied configuration. All nodes

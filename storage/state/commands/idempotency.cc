@@ -109,6 +109,12 @@ Result<bool> ReadResult(const ReadableState& state, std::string_view name,
   return true;
 }
 
+bool HasCommitted(const Applied& applied) {
+  wire::WriteResult result;
+  return applied.outcome == Outcome::kDone && result.ParseFromString(applied.result) &&
+         result.range_transaction().succeeded();
+}
+
 struct Queued {
   raft::Index index = 0;
   std::uint64_t deadline_us = 0;
@@ -164,6 +170,8 @@ Result<bool> IdempotentWrite::Admit(Applied& applied) {
   if (!repeated) return Forward(repeated);
   QUORATE_SITUATION_IF("idempotent-write-repeated", *repeated);
   if (*repeated) return false;
+  // A command that only asks about its key stores nothing, so it needs no room.
+  if (commit_only_ && command_.range_transaction().then().empty()) return true;
   const Result<IdempotencyTotal> total = ReadIdempotencyTotal(rows_);
   if (!total) return Forward(total);
   const Result<std::uint64_t> user_bytes = idempotency::ReadUserBytes(rows_, command_.user());
@@ -207,6 +215,9 @@ void IdempotentWrite::Store(const Applied& applied, std::uint64_t clock_us) {
       outcome == Outcome::kTooManyLeases || outcome == Outcome::kResultLimit) {
     return;
   }
+  const bool keeps_key_unused = commit_only_ && !idempotency::HasCommitted(applied);
+  QUORATE_SITUATION_IF("idempotency-key-left-unused", keeps_key_unused);
+  if (keeps_key_unused) return;
   const wire::Idempotency& key = command_.idempotency();
   const std::string name = idempotency::NameOf(command_.user(), key.key());
   const std::uint64_t bytes = idempotency::kOverheadBytes + 2 * name.size() + applied.result.size();

@@ -14,6 +14,7 @@
 #include <string>
 
 #include "client/proto/wire.pb.h"
+#include "storage/state/commands/features.h"
 #include "storage/state/key_space.h"
 
 namespace quorate::storage {
@@ -23,10 +24,13 @@ inline constexpr std::size_t kMaxForgottenResults = 1'000;  // by one command
 // Its fields are 0 if no result is stored.
 Result<IdempotencyTotal> ReadIdempotencyTotal(const ReadableState& state);
 
-// One command with an idempotency key. Both arguments must outlive it.
+// One command with an idempotency key. `command` and `rows` must outlive it.
 class IdempotentWrite {
  public:
-  IdempotentWrite(const wire::Command& command, KeySpace& rows) : command_(command), rows_(rows) {}
+  IdempotentWrite(const wire::Command& command, KeySpace& rows, Features features)
+      : command_(command),
+        rows_(rows),
+        commit_only_(command.idempotency().commit_only() && features.Has(feature::kCommitKeys)) {}
 
   // Only reads. Returns true if the command is to be executed. Otherwise `applied` has the first
   // result, or the reason for the rejection.
@@ -40,6 +44,7 @@ class IdempotentWrite {
 
   const wire::Command& command_;
   KeySpace& rows_;
+  const bool commit_only_;
   bool admitted_ = false;
   IdempotencyTotal total_;
   std::uint64_t user_bytes_ = 0;
