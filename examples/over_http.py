@@ -41,7 +41,7 @@ def call(
     """
     headers = {name.replace("_", "-"): value for name, value in fields.items()}
     if method != "GET":
-        headers["Idempotency-Key"] = str(uuid.uuid4())
+        headers.setdefault("Idempotency-Key", str(uuid.uuid4()))
     for attempt in range(ATTEMPTS):
         status, header, answer = send(Request(f"{NODE}/v1/{path}", body, headers, method=method))
         if status == 200 or (status == 404 and or_absent):
@@ -112,19 +112,14 @@ def lock() -> None:
 
 
 def once() -> None:
-    """An order that may be repeated at any later time, because a marker key records that it has been executed."""
+    """An order that any process may repeat for an hour, because its name is the idempotency key."""
     call("PUT", "keys/examples/stock", b"10")
-    name = f"examples/orders/{uuid.uuid4()}"
-    order = {
-        "if": [{"key": name, "exists": False}],
-        "then": [
-            {"operation": "incr", "key": "examples/stock", "by": -1},
-            {"operation": "put", "key": name, "value": "sold"},
-        ],
-    }
-    executed = [execute(order) for _ in range(3)]  # as if two answers had been lost
+    order = f"order-{uuid.uuid4()}"
+    # As if two answers had been lost. A repeat receives the index of the first execution.
+    answers = [call("PATCH", "keys/examples/stock?incr=-1", Idempotency_Key=order)[1] for _ in range(3)]
+    executed = {json.loads(answer)["index"] for answer in answers}
     _, stock = call("GET", "keys/examples/stock")
-    print(f"sent {len(executed)} times, executed {sum(executed)}: {stock.decode()} left")
+    print(f"sent {len(answers)} times, executed {len(executed)}: {stock.decode()} left")
 
 
 if __name__ == "__main__":

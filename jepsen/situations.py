@@ -147,6 +147,7 @@ AREAS = {
         "session-expired": "an expired session",
         "write-keeps-session": "an update of a key that stays attached to its session",
         "idempotent-write-repeated": "a repeated write with an idempotency key",
+        "idempotency-key-left-unused": "a commit of Transact that fails, and leaves its idempotency key unused",
         "write-deferred": "a write that exceeds its allowance and is deferred",
         "key-expired": "an expired key",
         "deadline-outdated": "a due deadline of a key that was rewritten since",

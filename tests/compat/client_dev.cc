@@ -51,4 +51,10 @@ bool HasAge(const CallEvent& event) {
   return event.certificate && event.certificate->age;
 }
 
+bool TransactOnce(Client& client) {
+  const TransactOptions keyed[] = {{.idempotency_key = "key"},
+                                   TransactOptions().IdempotencyKey("key")};
+  return client.Transact([](Txn& /*txn*/) {}, keyed[0]).value().repeated;
+}
+
 }  // namespace quorate::compat_dev

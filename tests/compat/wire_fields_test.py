@@ -8,7 +8,7 @@ from harness.all_features.messages import access_basis
 from wire import Code
 
 ACCESS = 13  # a type of frame
-CHANGE_ACCESS, OPENING, RANGE_TRANSACTION, CHANGE_HISTORY = 17, 20, 21, 22  # fields of Command
+CHANGE_ACCESS, OPENING, RANGE_TRANSACTION, CHANGE_HISTORY, IDEMPOTENCY = 17, 20, 21, 22, 33  # fields of Command
 RANGE_RESULT = 8  # a field of WriteResult
 DEADLINE_MS = 30_000
 FULL = range(2, 7)  # The results of these seqs fill a session.
@@ -143,6 +143,14 @@ class Fields(unittest.TestCase):
         false = wire.encode((1, wire.encode((1, wire.encode((1, b"large"))), (3, 1))))
         replies = [self.write(wire.encode((RANGE_TRANSACTION, transaction))) for transaction in (false, b"")]
         self.assertEqual([reply.failed_key for reply in replies], [b"large", b""])
+
+    def test_only_a_commit_uses_a_commit_only_key(self):
+        key = IDEMPOTENCY, wire.encode((1, self.counter), (5, 1))
+        ask, put = b"", wire.encode((2, wire.encode((1, wire.encode((1, self.counter))))))
+        replies = [self.write(wire.encode((RANGE_TRANSACTION, transaction), key)) for transaction in (ask, put, ask)]
+        self.assertEqual(
+            [(reply.ok, reply.repeated) for reply in replies], [(True, False), (True, False), (True, True)]
+        )
 
     def test_the_handshake_names_the_feature_version_of_the_cluster(self):
         self.assertEqual(self.connection.cluster_feature_version, self.connection.feature_version)

@@ -37,7 +37,11 @@ VARIED = {
         "library/holders.cc": "lease",
     },
     "UpdateOptions": {"worker.h": "timeout session cancellation traceparent", "registers.cc": "ttl lease"},
-    "TransactOptions": {"worker.h": "timeout session cancellation traceparent", "transact.cc": "max_attempts"},
+    "TransactOptions": {
+        "worker.h": "timeout session cancellation traceparent",
+        "transact.cc": "max_attempts",
+        "library/transactions.cc": "idempotency_key",
+    },
     "TxnScanOptions": {"library/transactions.cc": "limit keys_only"},
     "TxnPutOptions": {"transact.cc": "ttl keep_expiry", "job_queue/worker.cc": "lease"},
     "WatchOptions": {

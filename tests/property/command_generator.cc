@@ -417,6 +417,10 @@ void CommandGenerator::AddIdempotencyKey(wire::Command& command) {
   key.set_fingerprint(Number(0));
   key.set_max_bytes(OneIn(4) ? Number(Below(1'000)) : 1 << 30);
   key.set_lifetime_us(Below(2 * kSecondUs));
+  key.set_commit_only(OneIn(command.has_range_transaction() ? 2 : 20));
+  if (key.commit_only() && command.has_range_transaction() && OneIn(5)) {
+    command.mutable_range_transaction()->Clear();
+  }
 }
 
 void CommandGenerator::AddSession(wire::Command& command) {

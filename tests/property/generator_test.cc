@@ -100,6 +100,14 @@ void Step(const raft::Entry& entry, StateModel& model, Reached& reached) {
                                        model.feature_version() >= storage::feature::kGuardedWrites);
   reached.Count("a repeated idempotency key",
                 answer.repeated && !command.has_session() && !command.has_opening());
+  if (command.idempotency().commit_only() && !command.has_session() &&
+      model.feature_version() >= storage::feature::kCommitKeys) {
+    const bool stored = model.idempotency().bytes() > result_bytes;
+    reached.Count("a commit uses its key", stored);
+    reached.Count("a commit is repeated", answer.repeated);
+    reached.Count("a key stays unused",
+                  !stored && !answer.repeated && answer.outcome == Outcome::kDone);
+  }
   reached.Count("results are forgotten", model.idempotency().bytes() < result_bytes);
   if (answer.repeated) return;
   reached.Count("a removed role leaves its users",

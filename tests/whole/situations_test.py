@@ -46,7 +46,9 @@ PARTITION_TESTS = {
     "-w etcd-watch --faults none --time 8": "etcd-reader-stalled etcd-watch-overtaken etcd-watch-catches-up etcd-watch-compacted "
     "etcd-read-after-report cached-record-deleted values-swept",
     "-w etcd-lease --faults none --time 6": "etcd-lock-contended etcd-waiter-lost-key",
-    "-w library -n shaky-clients,apply-pauses --time 32": " ".join(OF_CLIENTS - AFTER_LONG_OUTAGE),
+    "-w library -n shaky-clients,apply-pauses --time 32": " ".join(
+        {*(OF_CLIENTS - AFTER_LONG_OUTAGE), "idempotency-key-left-unused"}
+    ),
     "-w library --faults pause-leader@1-2,kill-all@2.1-7 --time 9": " ".join(AFTER_LONG_OUTAGE),
 }
 # The Raft simulator runs the same core, log and replica much faster. These tests repeat while any other situation is missing.

@@ -120,6 +120,29 @@ void TransactOnKeys(const Actor& actor, const Session& session, const std::strin
   actor.EndWrite(std::move(entry), reply);
 }
 
+// Only the last call is recorded, because its result must account for the earlier one. Its function
+// would abort after that one's commit, and the checker finds an abort whose value was stored.
+void TransactRepeatedly(const Actor& actor, const Session& session, const std::string& key) {
+  const std::string value = actor.context.NewValue();
+  Json entry = actor.BeginPut("Transact with an idempotency key", key, value);
+  const auto function = [&](Txn& txn) {
+    const auto got = txn.Get(key);
+    if (!got || got->value == value) return txn.Abort();
+    txn.Put(key, value);
+    if (actor.chance.Of(0.4)) Interfere(actor, key);
+  };
+  const auto transact = [&] {
+    return actor.client.Transact(function, {.timeout = actor.AnyTimeout(),
+                                            .session = session,
+                                            .max_attempts = actor.OneOf({0, 1}),
+                                            .idempotency_key = value});
+  };
+  static_cast<void>(transact());
+  const auto reply = transact();
+  if (reply) entry["committed"] = reply->committed;
+  actor.EndWrite(std::move(entry), reply);
+}
+
 }  // namespace
 
 void UpdateOrTransact(const Actor& actor) {
@@ -130,7 +153,11 @@ void UpdateOrTransact(const Actor& actor) {
   const bool contends = actor.chance.Of(0.5);
   for (int i = 0; i < kTransactionsPerRound && !actor.context.stopping(); ++i) {
     const std::string key = contends ? actor.AnyKey() : own_key;
-    actor.chance.Of(0.4) ? UpdateKey(actor, session, key) : TransactOnKeys(actor, session, key);
+    if (actor.chance.Of(0.15)) {
+      TransactRepeatedly(actor, session, key);
+    } else {
+      actor.chance.Of(0.4) ? UpdateKey(actor, session, key) : TransactOnKeys(actor, session, key);
+    }
     actor.PauseUpTo(milliseconds(200));
   }
 }

@@ -388,6 +388,30 @@ void RepeatedIdempotencyKey(Script& script) {
   }
 }
 
+// One key is asked for, loses a comparison, commits, and is asked for again.
+void CommitOnlyKey(Script& script) {
+  const auto commit = [&script](bool writes) {
+    script.Add([writes](wire::Command& command) {
+      wire::RangeTransaction& transaction = *command.mutable_range_transaction();
+      if (writes) {
+        wire::RangeCompare& compare = *transaction.add_compare();
+        compare.mutable_range()->set_first("key");
+        compare.set_count(1);
+        transaction.add_then()->mutable_put()->set_key("written");
+      }
+      command.mutable_idempotency()->set_key("once");
+      command.mutable_idempotency()->set_max_bytes(1 << 20);
+      command.mutable_idempotency()->set_lifetime_us(kScriptTtlUs);
+      command.mutable_idempotency()->set_commit_only(true);
+    });
+  };
+  commit(/*writes=*/false);
+  commit(/*writes=*/true);
+  script.Put("key", "value");
+  commit(/*writes=*/true);
+  commit(/*writes=*/false);
+}
+
 // The first lease has a long value. Every other lease has an outdated row of one long value.
 void LongValuesInOneStep(Script& script) {
   const std::string longest(wire::kMaxValueBytes, 'v');
@@ -472,6 +496,7 @@ std::vector<NamedLog> ScriptedLogs(std::uint32_t version) {
                                 {"versions", VersionsWithoutHistory},
                                 {"expiry", ExpiryAndLeaseIds},
                                 {"idempotency", RepeatedIdempotencyKey},
+                                {"commit-only", CommitOnlyKey, 23},
                                 {"session-share", SessionsBeyondUsersShare, 8},
                                 {"long-values", LongValuesInOneStep, 12},
                                 {"session-end", FullSession, 12},

@@ -30,6 +30,7 @@ class IdempotencyModel {
       answer.outcome = storage::Outcome::kIdempotencyKeyReused;
       return false;
     }
+    if (key.commit_only() && command.range_transaction().then_size() == 0) return true;
     const std::uint64_t held = BytesOf(&command.user());
     if (bytes() < key.max_bytes() &&
         (command.user().empty() || held / 3 < key.max_bytes() - bytes())) {
@@ -44,6 +45,7 @@ class IdempotencyModel {
     if (answer.outcome == storage::Outcome::kDenied) return;
     if (answer.outcome == storage::Outcome::kResultLimit) return;
     const wire::Idempotency& key = command.idempotency();
+    if (key.commit_only() && !Commits(command, answer)) return;
     const std::uint64_t sum = clock_us + key.lifetime_us();
     results_.push_back({command.user(), key.key(), key.fingerprint(),
                         sum < clock_us ? std::numeric_limits<std::uint64_t>::max() : sum, answer});
@@ -63,6 +65,13 @@ class IdempotencyModel {
     std::uint64_t deadline_us = 0;
     storage::Applied answer;
   };
+
+  static bool Commits(const wire::Command& command, const storage::Applied& answer) {
+    wire::WriteResult result;
+    return answer.outcome == storage::Outcome::kDone &&
+           command.range_transaction().then_size() > 0 && result.ParseFromString(answer.result) &&
+           result.range_transaction().succeeded();
+  }
 
   static void Repeat(const wire::Command& command, storage::Applied first,
                      storage::Applied& answer) {

@@ -32,6 +32,7 @@ constexpr std::uint32_t kResultLimitVersion = 21;
 constexpr std::uint32_t kRangeOpeningVersion = 22;
 constexpr std::uint32_t kVisitPricesVersion = 22;
 constexpr std::uint32_t kOneTransactionVersion = 23;
+constexpr std::uint32_t kCommitKeyVersion = 23;
 constexpr std::size_t kTokenBytes = 16;
 
 void Reject(Applied& answer, Outcome outcome, std::uint64_t have = 0) {
@@ -108,6 +109,9 @@ Applied StateModel::Answer(const raft::Entry& entry) {
   if (feature_version_ < kIdempotencyVersion) {
     command.clear_idempotency();
     if (command.has_expire()) command.mutable_expire()->clear_results();
+  }
+  if (feature_version_ < kCommitKeyVersion && command.has_idempotency()) {
+    command.mutable_idempotency()->clear_commit_only();
   }
   if (feature_version_ < kResultLimitVersion) command.clear_max_result_bytes();
   allowance_left_ = command.allowance() != 0 ? command.allowance() : kAmpleAllowance;

@@ -66,6 +66,19 @@ TEST(HistoryAdmission, BlindPutsNeedFeatureVersion23) {
   EXPECT_EQ(RequiredFeatureOf(command).version, 23);
 }
 
+TEST(HistoryAdmission, ACommitOnlyKeyNeedsFeatureVersion23AndOneBranch) {
+  wire::Command command;
+  command.mutable_idempotency()->set_key("once");
+  command.mutable_idempotency()->set_commit_only(true);
+  command.mutable_put()->set_key("k");
+  EXPECT_EQ(CodeOf(command), wire::INVALID);
+  command.mutable_range_transaction();
+  EXPECT_EQ(CodeOf(command), wire::OK);
+  EXPECT_EQ(RequiredFeatureOf(command).version, 23);
+  command.mutable_range_transaction()->add_otherwise()->mutable_put()->set_key("k");
+  EXPECT_EQ(CodeOf(command), wire::INVALID);
+}
+
 TEST(HistoryAdmission, RejectsTheLeadersOwnCommands) {
   wire::Command command;
   command.mutable_maintain_history();
