@@ -106,7 +106,9 @@ WriteCall DescribeCommand(const Command& command, std::string client) {
   }
   if (write.text.operation.empty())
     std::tie(write.text.operation, write.role) = NameAndRoleOf(command);
-  if (IsLockInternal(write.text.key)) write.role = Role::kAuxiliary;
+  const bool only_checks_key =
+      command.idempotency().commit_only() && command.range_transaction().then().empty();
+  if (only_checks_key || IsLockInternal(write.text.key)) write.role = Role::kAuxiliary;
   ShowCommand(command, write.text);
   return write;
 }

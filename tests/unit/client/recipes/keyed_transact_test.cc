@@ -112,10 +112,8 @@ TEST_F(KeyedTransact, ConcurrentRepeatsCommitOnce) {
 // Nothing in this commit would stop a second copy.
 TEST_F(KeyedTransact, ALostReplyBecomesAKnownOutcome) {
   Client caller(cluster->client_options());
-  const auto blind = [&](Txn& txn) {
-    txn.Increment(name, 1);
-    cluster->LoseNextReply();
-  };
+  const auto blind = [&](Txn& txn) { txn.Increment(name, 1); };
+  cluster->LoseNextReply();
   const TransactReply done = caller.Transact(blind, once).value();
   EXPECT_TRUE(done.committed && done.repeated);
   EXPECT_EQ(done.attempts, 1);
