@@ -7,9 +7,12 @@
 
 #include <algorithm>
 #include <boost/asio/executor_work_guard.hpp>
+#include <boost/asio/ip/address.hpp>
 #include <thread>
 
 #include "client/call/call.h"
+#include "client/common/address.h"
+#include "client/common/code_pin.h"
 #include "client/common/signals.h"
 #include "client/core/call_errors.h"
 #include "client/core/core.h"
@@ -164,6 +167,22 @@ bool RunUntilItThrows(asio::io_context& loop, const std::weak_ptr<internal::Core
   return false;
 }
 
+bool HasHostName(const std::string& endpoints) {
+  return std::ranges::any_of(SplitList(endpoints), [](std::string_view endpoint) {
+    const Parsed<HostPort> address = ParseHostPort(endpoint);
+    boost::system::error_code not_numeric;
+    if (address) asio::ip::make_address(address->host, not_numeric);
+    return not_numeric.failed();
+  });
+}
+
+// A name leads to a lookup, which needs the pin. The destructor of a static client cannot set it,
+// because it runs inside dlclose().
+Options PinForHostNames(Options options) {
+  if (std::ranges::any_of(options.endpoints, HasHostName)) CodePin::Set();
+  return options;
+}
+
 }  // namespace
 
 AsyncCalls::AsyncCalls(std::shared_ptr<IoThread> thread, asio::io_context* loop, Options options)
@@ -175,7 +194,7 @@ AsyncCalls::AsyncCalls(std::shared_ptr<IoThread> thread, asio::io_context* loop,
 AsyncCalls::~AsyncCalls() = default;
 
 Client::Client(Options options)
-    : AsyncLeaseCalls(std::make_shared<IoThread>(), nullptr, std::move(options)) {
+    : AsyncLeaseCalls(std::make_shared<IoThread>(), nullptr, PinForHostNames(std::move(options))) {
   core_->owner()->Claim();
   thread_->thread = StartWithoutSignals([io = thread_, core = std::weak_ptr(core_)] {
     while (!RunUntilItThrows(io->loop, core)) {
@@ -184,7 +203,9 @@ Client::Client(Options options)
 }
 
 Client::Client(asio::io_context& loop, Options options)
-    : AsyncLeaseCalls(nullptr, &loop, std::move(options)) {}
+    : AsyncLeaseCalls(nullptr, &loop, std::move(options)) {
+  CodePin::Set();  // The loop keeps services and handlers after the client is destroyed.
+}
 
 Client::~Client() {
   if (core_->inherited()) {
@@ -205,9 +226,11 @@ void Client::EndThread() {
   thread_->work.reset();
   if (thread_->thread.get_id() == std::this_thread::get_id()) {
     // Destroyed by one of its own handlers: the loop ends, and is freed, once that has returned.
+    CodePin::Set();
     thread_->thread.detach();
   } else {
     thread_->thread.join();
+    CodePin::SetIfRequested();
   }
 }
 

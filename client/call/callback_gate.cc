@@ -25,7 +25,7 @@ struct ExpiredWaits {
 }  // namespace
 
 void CallbackGate::Wait(WaitLimit limit) const {
-  if (running_ == 0 || CallbackScope::active() || generation_ != ForkGuard::Generation()) return;
+  if (running_ == 0 || CallbackScope::active() || generation_ != forks_.generation()) return;
   thread_local ExpiredWaits expired;
   const std::uint64_t number = ++waits_begun_;
   const bool stuck = waits_before_entry_ < expired.earlier;

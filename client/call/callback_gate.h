@@ -21,7 +21,7 @@ class CallbackGate {
   class Entry {
    public:
     explicit Entry(CallbackGate& gate) : gate_(gate) {
-      gate_.generation_ = ForkGuard::Generation();
+      gate_.generation_ = gate_.forks_.generation();
       gate_.waits_before_entry_.store(waits_begun_, std::memory_order_relaxed);
       ++gate_.running_;
     }
@@ -51,6 +51,7 @@ class CallbackGate {
   // Each side writes one of these before it reads the other, which needs sequential consistency.
   std::atomic<int> running_ = 0;
   std::atomic<bool> closed_ = false;
+  const ForkCounter forks_;
   std::atomic<std::uint32_t> generation_ = 0;  // of the process that entered last
   // The waits of all gates are numbered, which orders them with callbacks without a clock.
   static inline std::atomic<std::uint64_t> waits_begun_ = 0;

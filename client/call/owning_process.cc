@@ -4,14 +4,15 @@
 #include <utility>
 #include <vector>
 
-#include "client/common/fork.h"
+#include "client/common/code_pin.h"
 #include "client/common/mutex.h"
 #include "client/types/errors.h"
 
 namespace quorate::internal {
 namespace {
 
-// Records the latest process that has called notify_fork(fork_child) on a loop.
+// Records the latest process that has called notify_fork(fork_child) on a loop. Each copy of the
+// library has its own `id`, and thus its own listener.
 class ForkListener final : public boost::asio::execution_context::service {
  public:
   using Context = boost::asio::execution_context;
@@ -23,7 +24,7 @@ class ForkListener final : public boost::asio::execution_context::service {
  private:
   void shutdown() override {}
   void notify_fork(Context::fork_event event) override {
-    if (event == Context::fork_child) *notified_ = ForkGuard::Generation();
+    if (event == Context::fork_child) *notified_ = ForkCounter().generation();
   }
 
   const std::shared_ptr<std::atomic<std::uint32_t>> notified_ =
@@ -46,11 +47,14 @@ std::shared_ptr<OwningProcess> OwningProcess::Of(boost::asio::io_context& loop) 
 }
 
 void OwningProcess::Claim() {
-  claimed_ = ForkGuard::Generation();
+  claimed_ = forks_.generation();
 }
 
 bool OwningProcess::inherited() const {
-  const std::uint32_t current = ForkGuard::Generation();
+  // Every use of a client passes here. If another copy of the library created the client, that use
+  // leaves handlers and lookups in this copy's code, of which the other's destructor knows nothing.
+  if (forks_.is_of_other_copy()) CodePin::Set();
+  const std::uint32_t current = forks_.generation();
   const std::uint32_t claimed = claimed_;
   return claimed != current && claimed != 0 && *notified_ != current;
 }

@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <memory>
 
+#include "client/common/fork.h"
 #include "quorate/result.h"
 
 namespace quorate::internal {
@@ -24,7 +25,8 @@ class OwningProcess {
   bool inherited() const;
 
  private:
-  // Both are values of ForkGuard::Generation(), or 0 before the event.
+  const ForkCounter forks_;
+  // Both are generations of that counter, or 0 before the event.
   std::atomic<std::uint32_t> claimed_ = 0;
   std::shared_ptr<const std::atomic<std::uint32_t>> notified_;
 };

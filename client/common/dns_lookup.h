@@ -17,6 +17,7 @@
 #include <vector>
 
 #include "client/common/address.h"
+#include "client/common/code_pin.h"
 #include "client/common/mutex.h"
 #include "client/common/name_cache.h"
 #include "client/common/signals.h"
@@ -42,6 +43,7 @@ class DnsLookup final : public NameCache::Waiter, public std::enable_shared_from
     port_ = address.port;
     ExchangeCallback(std::move(callback));
     if (!NameCache::Shared().Await(address.host, weak_from_this())) return;
+    CodePin::Request();  // Nothing waits for the thread.
     try {
       start_thread_([host = address.host] { Run(host); }).detach();
     } catch (const std::system_error&) {

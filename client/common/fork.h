@@ -41,14 +41,9 @@ class ForkGuard {
     InParent();
   }
 
-  // A number above 0 that differs between a process and its ancestors. Unlike the process ID, it
-  // costs no system call.
-  static std::uint32_t Generation() {
-    InstallHandlers();
-    return generation_.load(std::memory_order_relaxed);
-  }
-
  private:
+  friend class ForkCounter;
+
   // Polling needs no mutex that the child would have to repair. A fork takes about this long.
   static constexpr std::chrono::microseconds kPollInterval{200};
   // Waits end after about a second. A guarded thread may be stuck on a file, and the application's
@@ -84,6 +79,25 @@ class ForkGuard {
   static inline std::atomic<std::uint32_t> generation_ = 1;
 };
 
+// Tells a process from its ancestors. Unlike the process ID, it costs no system call.
+//
+// A program and its shared libraries may each contain a copy of this library, and pass objects to
+// each other. Each copy counts forks from its own first use, so their numbers are not comparable.
+// An object that stores a generation therefore also stores the counter, which keeps reading the
+// count of the copy that constructed it.
+class ForkCounter {
+ public:
+  ForkCounter() { ForkGuard::InstallHandlers(); }
+
+  // A number above 0 that differs between this process and its ancestors.
+  std::uint32_t generation() const { return count_->load(std::memory_order_relaxed); }
+  // Whether another copy of the library than the caller's constructed this counter.
+  bool is_of_other_copy() const { return count_ != &ForkGuard::generation_; }
+
+ private:
+  const std::atomic<std::uint32_t>* count_ = &ForkGuard::generation_;
+};
+
 // A MutexLock for a mutex that a forked child may lock too.
 class QUORATE_THREAD_ANNOTATION(scoped_lockable) ForkSafeLock {
  public:
@@ -110,7 +124,7 @@ T& PerProcess() {
     T value{};
   };
   static std::atomic<Instance*> latest = nullptr;
-  const std::uint32_t generation = ForkGuard::Generation();
+  const std::uint32_t generation = ForkCounter().generation();
   Instance* known = latest;
   if (known != nullptr && known->generation == generation) return known->value;
   std::unique_ptr<Instance> made(new Instance{generation, known});

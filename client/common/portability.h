@@ -1,8 +1,9 @@
-// Every call of the client library that POSIX.1-2008 lacks, each with a POSIX fallback.
+// Every call of the client library that POSIX.1-2008 lacks, with POSIX fallbacks.
 // Define QUORATE_POSIX_ONLY to use the fallbacks on Linux. Only Linux is tested.
 #pragma once
 
 #include <arpa/inet.h>
+#include <dlfcn.h>
 #include <fcntl.h>
 #include <netinet/tcp.h>
 #include <pthread.h>
@@ -191,6 +192,19 @@ inline bool QueueSignalToThisThread([[maybe_unused]] int number, [[maybe_unused]
   return ::pthread_sigqueue(::pthread_self(), number, sigval{.sival_ptr = value}) == 0;
 #else
   return false;
+#endif
+}
+
+// Makes dlclose() leave the shared object that contains `address` loaded. It has no effect on a
+// program. POSIX.1-2008 has no equivalent, so there is no fallback.
+inline void KeepLoaded([[maybe_unused]] const void* address) {
+#if QUORATE_USE_LINUX
+  Dl_info object{};
+  if (::dladdr(address, &object) == 0) return;
+  // The loader knows the object by this name, even if the file has gone since.
+  if (::dlopen(object.dli_fname, RTLD_LAZY | RTLD_NOLOAD | RTLD_NODELETE) == nullptr) {
+    ::dlerror();  // Clears the message, which the application would take for its own.
+  }
 #endif
 }
 

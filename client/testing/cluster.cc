@@ -100,7 +100,7 @@ std::string EndOfLog(const NodeProcess& node) {
 }  // namespace
 
 struct Cluster::State {
-  bool inherited() const { return generation != ForkGuard::Generation(); }
+  bool inherited() const { return generation != forks.generation(); }
 
   void RequireOwner() const {
     if (!inherited()) return;
@@ -148,7 +148,8 @@ struct Cluster::State {
     if (!up) ThrowTimeout("the nodes did not become ready");
   }
 
-  const std::uint32_t generation = ForkGuard::Generation();
+  const ForkCounter forks;
+  const std::uint32_t generation = forks.generation();
   std::chrono::milliseconds timeout{0};
   std::uint64_t fault_seed = 0;
   std::vector<std::string> command;

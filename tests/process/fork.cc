@@ -1,7 +1,4 @@
 // Clients and handles in a forked child.
-#include <sys/wait.h>
-#include <unistd.h>
-
 #include <atomic>
 #include <memory>
 #include <thread>
@@ -11,18 +8,6 @@
 
 namespace quorate::host {
 namespace {
-
-void InChild(const std::function<void()>& run) {
-  const pid_t child = ::fork();
-  if (child == 0) {
-    ::alarm(60);
-    run();
-    ::_exit(0);
-  }
-  int status = -1;
-  ::waitpid(child, &status, 0);
-  Expect(status == 0, "the child's status is " + std::to_string(status));
-}
 
 struct Handles {
   Client client{Settings()};

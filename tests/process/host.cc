@@ -1,5 +1,8 @@
 #include "tests/process/host.h"
 
+#include <sys/wait.h>
+#include <unistd.h>
+
 #include <cstdio>
 #include <cstdlib>
 
@@ -23,6 +26,18 @@ void Expect(bool condition, const std::string& expectation) {
   std::_Exit(1);
 }
 
+void InChild(const std::function<void()>& run) {
+  const pid_t child = ::fork();
+  if (child == 0) {
+    ::alarm(60);
+    run();
+    ::_exit(0);
+  }
+  int status = -1;
+  ::waitpid(child, &status, 0);
+  Expect(status == 0, "the child's status is " + std::to_string(status));
+}
+
 }  // namespace quorate::host
 
 // Runs the scenario that the first argument names. Without arguments, it lists the scenarios.
@@ -30,8 +45,8 @@ int main(int argc, char** argv) {
   namespace host = quorate::host;
   for (const host::Scenarios& group :
        {host::DurationScenarios(), host::ExitScenarios(), host::ForkScenarios(),
-        host::HandleScenarios(), host::SignalScenarios(), host::StrandScenarios(),
-        host::SuspendScenarios()}) {
+        host::HandleScenarios(), host::PluginScenarios(), host::SignalScenarios(),
+        host::StrandScenarios(), host::SuspendScenarios()}) {
     for (const auto& [name, run] : group) {
       if (argc == 1) std::puts(name.c_str());
       if (argc == 1 || name != argv[1]) continue;

@@ -19,6 +19,7 @@ Scenarios DurationScenarios();
 Scenarios ExitScenarios();
 Scenarios ForkScenarios();
 Scenarios HandleScenarios();
+Scenarios PluginScenarios();
 Scenarios SignalScenarios();
 Scenarios StrandScenarios();
 Scenarios SuspendScenarios();
@@ -28,6 +29,9 @@ Options Settings();
 
 // Ends the process with a failure unless `condition` holds.
 void Expect(bool condition, const std::string& expectation);
+
+// Runs the function in a forked child, which must succeed.
+void InChild(const std::function<void()>& run);
 
 // Returns "ok", or the error's code and message.
 template <typename T>

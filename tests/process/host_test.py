@@ -42,6 +42,9 @@ class Host(SecureCluster):
         self.ok(ADMIN, "history", "on", "--yes")
         self.run_scenarios("fork/")
 
+    def test_plugins(self) -> None:
+        self.run_scenarios("plugins/", PLUGIN=str(BIN / "client-plugin.so"))
+
     def test_handles(self) -> None:
         self.ok(ADMIN, "history", "on", "--yes")
         self.run_scenarios("handles/")

@@ -1,0 +1,24 @@
+// What client-plugin.so exports. Each function runs in the plugin's own copy of the library.
+#pragma once
+
+#include <functional>
+#include <memory>
+
+#include "quorate/client.h"
+
+namespace quorate::host {
+
+struct Plugin {
+  // Every name lookup calls `wait`, and then fails without asking a name server.
+  void (*delay_lookups)(void (*wait)());
+  std::unique_ptr<Client> (*connect)(const Options& options);
+  std::unique_ptr<Client> (*connect_on)(boost::asio::io_context& loop, const Options& options);
+  // The plugin keeps this client in a static object.
+  Client& (*connect_static)(const Options& options);
+  Result<GetReply> (*get)(Client& client);
+  void (*destroy)(std::unique_ptr<Client> client);
+  // A completion handler destroys the client, and then calls `wait`.
+  void (*destroy_in_handler)(std::unique_ptr<Client> client, void (*wait)());
+};
+
+}  // namespace quorate::host
