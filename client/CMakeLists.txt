@@ -18,7 +18,7 @@ if(NOT DEFINED QUORATE_SOURCES)
   set_property(DIRECTORY PROPERTY SYSTEM ON)
   set(CMAKE_CXX_CLANG_TIDY "")
   set(CMAKE_UNITY_BUILD OFF)
-  set(AS_ONE_FILE ON)  # Nobody edits the sources there, and a unity build is much faster.
+  set(IN_OTHER_PROJECT ON)
 endif()
 
 # The library can be linked into a shared library, such as a Python module. That exports Boost.Asio's symbols but not ours.
@@ -47,17 +47,18 @@ add_library(quorate_client STATIC
   recipes/delete_all.cc recipes/next_page.cc recipes/operation_report.cc recipes/scan_progress.cc recipes/whole_range.cc
   retry/retry_policy.cc
   types/access.cc types/anchors.cc types/level.cc types/result.cc types/seen.cc types/sign_in.cc types/token.cc)
-if(AS_ONE_FILE)
-  set_target_properties(quorate_client PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-endif()
 add_library(quorate::client ALIAS quorate_client)
 target_compile_features(quorate_client PUBLIC cxx_std_20)
 target_include_directories(quorate_client PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
                                                  $<INSTALL_INTERFACE:include>)
-target_link_libraries(quorate_client PUBLIC Boost::headers tl::expected Threads::Threads PRIVATE quorate_tls quorate_proto)
+target_link_libraries(quorate_client PUBLIC ${QUORATE_BOOST} ${QUORATE_EXPECTED} Threads::Threads
+                                     PRIVATE quorate_tls quorate_proto ${CMAKE_DL_LIBS})
 
 add_subdirectory(testing)
 
+if(IN_OTHER_PROJECT)
+  include(cmake/own_settings.cmake)
+endif()
 if(QUORATE_INSTALL)
   include(cmake/install.cmake)
 endif()

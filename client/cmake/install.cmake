@@ -4,7 +4,21 @@ include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 set(QUORATE_CMAKE_DIR ${CMAKE_INSTALL_LIBDIR}/cmake/quorate)
 file(RELATIVE_PATH QUORATE_PC_PREFIX /prefix/${CMAKE_INSTALL_LIBDIR}/pkgconfig /prefix)
-math(EXPR QUORATE_BOOST_VERSION "${Boost_VERSION_MAJOR} * 100000 + ${Boost_VERSION_MINOR} * 100 + ${Boost_VERSION_PATCH}")
+
+# The archives work only with the Boost and the Protobuf that they were compiled with.
+quorate_boost_version(QUORATE_BOOST_VERSION)
+if(NOT QUORATE_BOOST_VERSION MATCHES "^([0-9]+)\\.([0-9]+)\\.([0-9]+)$")
+  message(FATAL_ERROR "Quorate's client library cannot be installed, because the include directories of this project's Boost "
+                      "targets do not contain boost/version.hpp.")
+endif()
+math(EXPR QUORATE_BOOST_NUMBER "${CMAKE_MATCH_1} * 100000 + ${CMAKE_MATCH_2} * 100 + ${CMAKE_MATCH_3}")
+quorate_protobuf_release(QUORATE_PROTOBUF_RELEASE)
+set(QUORATE_PC_PROTOBUF protobuf-lite)
+# A range, because pkg-config takes 35.1.0 for a later version than 35.1.
+if(QUORATE_PROTOBUF_RELEASE MATCHES "^(.+)\\.([0-9]+)$")
+  math(EXPR next "${CMAKE_MATCH_2} + 1")
+  set(QUORATE_PC_PROTOBUF "protobuf-lite >= ${QUORATE_PROTOBUF_RELEASE}, protobuf-lite < ${CMAKE_MATCH_1}.${next}")
+endif()
 
 foreach(file quorate-config.cmake quorate.pc boost_version.h)
   configure_file(cmake/${file}.in installed/${file} @ONLY)
@@ -26,5 +40,6 @@ set(installed ${PROJECT_BINARY_DIR}/installed)
 install(DIRECTORY include/quorate DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT client PATTERN boost_version.h EXCLUDE)
 install(FILES ${installed}/boost_version.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/quorate COMPONENT client)
 install(FILES ${installed}/quorate-config.cmake ${installed}/quorate-config-version.cmake
+              cmake/dependencies.cmake cmake/dependency_versions.cmake
         DESTINATION ${QUORATE_CMAKE_DIR} COMPONENT client)
 install(FILES ${installed}/quorate.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT client)

@@ -11,7 +11,7 @@ file(MAKE_DIRECTORY ${WIRE_GENERATED})
 add_custom_command(
   OUTPUT ${WIRE_PB}
   COMMAND protobuf::protoc --proto_path=${CMAKE_CURRENT_SOURCE_DIR} --cpp_out=${WIRE_GENERATED} ${WIRE_PROTOS}
-  DEPENDS ${WIRE_PROTOS}
+  DEPENDS ${WIRE_PROTOS} protobuf::protoc
   VERBATIM)
 add_library(quorate_proto STATIC duplicate_keys.cc field_counts.cc frame.cc trace_context.cc ${WIRE_PB})
 # In one file, the parser of a message can inline the parsers of its fields.
@@ -20,4 +20,4 @@ set_source_files_properties(duplicate_keys.cc field_counts.cc frame.cc trace_con
 target_compile_features(quorate_proto PUBLIC cxx_std_20)
 target_include_directories(quorate_proto PUBLIC $<BUILD_INTERFACE:${QUORATE_SOURCES}>)
 target_include_directories(quorate_proto SYSTEM PUBLIC $<BUILD_INTERFACE:${QUORATE_GENERATED}>)
-target_link_libraries(quorate_proto PUBLIC protobuf::libprotobuf-lite)
+target_link_libraries(quorate_proto PUBLIC ${QUORATE_PROTOBUF})

@@ -7,9 +7,6 @@ add_library(quorate_testing STATIC
   relay/json_view.cc relay/native_text.cc relay/rest_text.cc
   relay/http_relay.cc relay/native_calls.cc relay/native_relay.cc relay/peer_link.cc relay/relay.cc relay/rest_calls.cc
   relay/socket.cc relay/stream_edits.cc)
-if(AS_ONE_FILE)
-  set_target_properties(quorate_testing PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-endif()
 add_library(quorate::testing ALIAS quorate_testing)
 target_include_directories(quorate_testing PRIVATE ${QUORATE_SOURCES})
 target_link_libraries(quorate_testing PUBLIC quorate_client PRIVATE quorate_proto)

@@ -4,4 +4,4 @@ add_library(quorate_tls STATIC alpn.cc certificate.cc credentials.cc certificate
                                signature.cc stream.cc)
 target_compile_features(quorate_tls PUBLIC cxx_std_20)
 target_include_directories(quorate_tls PUBLIC $<BUILD_INTERFACE:${QUORATE_SOURCES}>)
-target_link_libraries(quorate_tls PUBLIC Boost::headers tl::expected OpenSSL::SSL OpenSSL::Crypto Threads::Threads)
+target_link_libraries(quorate_tls PUBLIC ${QUORATE_BOOST} ${QUORATE_EXPECTED} ${QUORATE_OPENSSL} Threads::Threads)
