@@ -43,7 +43,8 @@ class Host(SecureCluster):
         self.run_scenarios("fork/")
 
     def test_plugins(self) -> None:
-        self.run_scenarios("plugins/", PLUGIN=str(BIN / "client-plugin.so"))
+        self.run_scenarios("plugins/unload/", PLUGIN=str(BIN / "client-plugin-hidden.so"))
+        self.run_scenarios("plugins/", PLUGIN=str(BIN / "client-plugin-shared.so"))
 
     def test_handles(self) -> None:
         self.ok(ADMIN, "history", "on", "--yes")

@@ -49,6 +49,7 @@ extern "C" constinit const Plugin kPlugin = {
                      const Options& options) { return std::make_unique<Client>(loop, options); },
     .connect_static = ConnectStatic,
     .get = [](Client& client) { return client.Get("key"); },
+    .start_get = [](Client& client) { client.AsyncGet("key", [](const Result<GetReply>&) {}); },
     .destroy = [](std::unique_ptr<Client> client) { client.reset(); },
     .destroy_in_handler = DestroyInHandler};
 

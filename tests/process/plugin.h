@@ -1,4 +1,4 @@
-// What client-plugin.so exports. Each function runs in the plugin's own copy of the library.
+// What the plugins of client-host export. Each function runs in the plugin's copy of the library.
 #pragma once
 
 #include <functional>
@@ -16,6 +16,7 @@ struct Plugin {
   // The plugin keeps this client in a static object.
   Client& (*connect_static)(const Options& options);
   Result<GetReply> (*get)(Client& client);
+  void (*start_get)(Client& client);
   void (*destroy)(std::unique_ptr<Client> client);
   // A completion handler destroys the client, and then calls `wait`.
   void (*destroy_in_handler)(std::unique_ptr<Client> client, void (*wait)());

@@ -2,11 +2,13 @@
 #include <dlfcn.h>
 #include <pthread.h>
 
+#include <cstdint>
 #include <cstdlib>
 #include <memory>
 #include <semaphore>
 #include <utility>
 
+#include "quorate/testing.h"
 #include "tests/process/host.h"
 #include "tests/process/plugin.h"
 
@@ -44,9 +46,10 @@ void HoldThread() {
   thread_released.acquire();
 }
 
-// The held thread returns into the plugin's code after dlclose().
-void UnloadUnderThread(const LoadedPlugin& plugin) {
+// The held thread outlives the client, and returns into the plugin's code after dlclose().
+void UnloadUnderThread(const LoadedPlugin& plugin, std::unique_ptr<Client> client = nullptr) {
   thread_held.acquire();
+  plugin->destroy(std::move(client));
   plugin.Unload();
   thread_released.release();
   thread_ended.acquire();
@@ -75,8 +78,7 @@ void UnloadDuringLookup() {
   plugin->delay_lookups(HoldThread);
   auto client = plugin->connect(WithSlowEndpoint());
   ExpectRead(plugin->get(*client));
-  plugin->destroy(std::move(client));
-  UnloadUnderThread(plugin);
+  UnloadUnderThread(plugin, std::move(client));
 }
 
 void UnloadWithStaticClient() {
@@ -86,16 +88,19 @@ void UnloadWithStaticClient() {
   UnloadUnderThread(plugin);
 }
 
-// The endpoint is numeric, and the name comes from the list of members.
+// The endpoint is numeric. The client learns the other members' names, and needs them to fail over.
 void UnloadDuringLookupOfMember() {
+  testing::Cluster cluster({.nodes = 3});
   const LoadedPlugin plugin;
   plugin->delay_lookups(HoldThread);
-  Options options = Settings();
-  options.member_address = [](const auto&...) { return std::string(kSlowName); };
+  Options options = cluster.client_options();
+  options.endpoints = {cluster.endpoint(1)};
+  options.member_address = [](std::uint64_t) { return std::string(kSlowName); };
   auto client = plugin->connect(options);
   ExpectRead(plugin->get(*client));
-  plugin->destroy(std::move(client));
-  UnloadUnderThread(plugin);
+  cluster.Kill(1);
+  plugin->start_get(*client);
+  UnloadUnderThread(plugin, std::move(client));
 }
 
 void UnloadDuringLastHandler() {
@@ -170,12 +175,12 @@ Scenarios PluginScenarios() {
           {"plugins/unload/static", UnloadWithStaticClient},
           {"plugins/unload/member", UnloadDuringLookupOfMember},
           {"plugins/unload/handler", UnloadDuringLastHandler},
-          {"plugins/unload/loop", UnloadBeforeLoopEnds},
-          {"plugins/unload/borrowed", UnloadAfterBorrowingClient},
-          {"plugins/loading", CallWhileLoading},
-          {"plugins/fork/host", ForkAfterHostsCopy},
-          {"plugins/fork/plugin", ForkAfterPluginsCopy},
-          {"plugins/fork/before_load", LoadAfterFork}};
+          {"plugins/sharing/loop", UnloadBeforeLoopEnds},
+          {"plugins/sharing/client", UnloadAfterBorrowingClient},
+          {"plugins/unload/loading", CallWhileLoading},
+          {"plugins/sharing/fork/host", ForkAfterHostsCopy},
+          {"plugins/sharing/fork/plugin", ForkAfterPluginsCopy},
+          {"plugins/sharing/fork/before_load", LoadAfterFork}};
 }
 
 }  // namespace quorate::host
