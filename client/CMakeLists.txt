@@ -29,7 +29,7 @@ set(CMAKE_VISIBILITY_INLINES_HIDDEN ON)
 add_subdirectory(proto)
 add_subdirectory(tls)
 add_library(quorate_client STATIC
-  bulk_client.cc client.cc client_history.cc tool_calls.cc
+  bulk_client.cc client.cc client_history.cc member_client.cc tool_calls.cc
   call/call_reporter.cc call/call_trace.cc call/cancellation.cc call/commands.cc call/loop_handle.cc call/owning_process.cc call/session.cc
   call/strand.cc call/watch_state.cc
   call/call_group.cc call/callback_gate.cc call/pending_releases.cc call/plain_transaction.cc
@@ -46,6 +46,7 @@ add_library(quorate_client STATIC
   recipes/lock_monitor.cc recipes/lock_queue.cc recipes/mirror.cc recipes/mirror_wait.cc recipes/update.cc recipes/watch.cc
   recipes/delete_all.cc recipes/next_page.cc recipes/operation_report.cc recipes/scan_progress.cc recipes/whole_range.cc
   retry/retry_policy.cc
+  types/certificate.cc types/connection_settings.cc types/environment.cc types/transaction_builders.cc
   types/access.cc types/anchors.cc types/level.cc types/result.cc types/seen.cc types/sign_in.cc types/token.cc)
 add_library(quorate::client ALIAS quorate_client)
 target_compile_features(quorate_client PUBLIC cxx_std_20)

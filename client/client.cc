@@ -264,30 +264,30 @@ void Client::BeginClose() {
 
 // Blocking.
 
-Result<WriteReply> Client::Put(std::string_view key, std::string_view value,
+Result<WriteReply> Client::Put(StringViewArg key, StringViewArg value,
                                const WriteOptions& o) {
   return Wait<WriteReply>(*loop_, core_, MakePut(key, value, o));
 }
 
-Result<WriteReply> Client::Delete(std::string_view key, const WriteOptions& o) {
+Result<WriteReply> Client::Delete(StringViewArg key, const WriteOptions& o) {
   return Wait<WriteReply>(*loop_, core_, MakeDelete(key, o));
 }
 
-Result<WriteReply> Client::CompareAndSet(std::string_view key, const Expectation& expect,
-                                         std::string_view value, const WriteOptions& o) {
+Result<WriteReply> Client::CompareAndSet(StringViewArg key, const Expectation& expect,
+                                         StringViewArg value, const WriteOptions& o) {
   return Wait<WriteReply>(*loop_, core_, MakeCompareAndSet(key, expect, value, o));
 }
 
-Result<WriteReply> Client::Increment(std::string_view key, std::int64_t by, const WriteOptions& o) {
+Result<WriteReply> Client::Increment(StringViewArg key, std::int64_t by, const WriteOptions& o) {
   return Wait<WriteReply>(*loop_, core_, MakeIncrement(key, by, o));
 }
 
-Result<WriteReply> Client::Touch(std::string_view key, std::chrono::milliseconds ttl,
+Result<WriteReply> Client::Touch(StringViewArg key, std::chrono::milliseconds ttl,
                                  const WriteOptions& o) {
   return Wait<WriteReply>(*loop_, core_, MakeTouch(key, ttl, o));
 }
 
-Result<WriteReply> Client::Append(std::string_view key, std::string_view value,
+Result<WriteReply> Client::Append(StringViewArg key, StringViewArg value,
                                   const WriteOptions& o) {
   return Wait<WriteReply>(*loop_, core_, MakeAppend(key, value, o));
 }
@@ -309,7 +309,7 @@ Result<WriteReply> Client::CloseSession(const Session& session, const CallOption
   return Wait<WriteReply>(*loop_, core_, MakeCloseSession(session, o));
 }
 
-Result<GetReply> Client::Get(std::string_view key, const ReadOptions& o) {
+Result<GetReply> Client::Get(StringViewArg key, const ReadOptions& o) {
   return Wait<GetReply>(*loop_, core_, MakeGet(key, o));
 }
 
@@ -325,16 +325,16 @@ Result<ScanPage> Client::ScanNext(Cursor cursor, const ScanOptions& o) {
   return Wait<ScanPage>(*loop_, core_, MakeScanNext(cursor, o));
 }
 
-Result<Lock> Client::AcquireLock(std::string_view key, const LockOptions& o) {
+Result<Lock> Client::AcquireLock(StringViewArg key, const LockOptions& o) {
   return Wait(*loop_, core_, MakeAcquireLock(key, o));
 }
 
-Result<ElectedLeader> Client::Campaign(std::string_view name, std::string_view value,
+Result<ElectedLeader> Client::Campaign(StringViewArg name, StringViewArg value,
                                        const ElectionOptions& o) {
   return Wait(*loop_, core_, MakeCampaign(name, value, o));
 }
 
-Result<WriteReply> Client::Proclaim(const ElectedLeader& leader, std::string_view value,
+Result<WriteReply> Client::Proclaim(const ElectedLeader& leader, StringViewArg value,
                                     const CallOptions& o) {
   return Wait(*loop_, core_, MakeProclaim(leader, value, o));
 }
@@ -343,17 +343,17 @@ Result<WriteReply> Client::Resign(const ElectedLeader& leader, const CallOptions
   return CloseSession(leader.session(), o);
 }
 
-Result<LeaderInfo> Client::Leader(std::string_view name, const ReadOptions& o) {
+Result<LeaderInfo> Client::Leader(StringViewArg name, const ReadOptions& o) {
   return Wait(*loop_, core_, MakeLeader(name, o));
 }
 
-Result<LeaderInfo> Client::Observe(std::string_view name,
+Result<LeaderInfo> Client::Observe(StringViewArg name,
                                    const std::function<bool(const LeaderInfo&)>& each,
                                    const WatchOptions& o) {
   return Wait(*loop_, core_, MakeObserveLeader(name, each, o));
 }
 
-Result<UpdateReply> Client::Update(std::string_view key, const UpdateFunction& function,
+Result<UpdateReply> Client::Update(StringViewArg key, const UpdateFunction& function,
                                    const UpdateOptions& o) {
   return Wait(*loop_, core_, MakeUpdate(key, function, o));
 }
@@ -384,11 +384,11 @@ Result<DeleteRangeReply> Client::DeleteAll(const Range& range, const WriteOption
   return Wait(*loop_, core_, MakeDeleteAll(range, o));
 }
 
-Result<NodeStatus> Client::Status(std::string_view endpoint, const CallOptions& o) {
+Result<NodeStatus> Client::Status(StringViewArg endpoint, const CallOptions& o) {
   return Wait<NodeStatus>(*loop_, core_, MakeStatus(endpoint, o));
 }
 
-Result<std::string> Client::ReadDiagnostics(std::string_view endpoint, std::string_view document,
+Result<std::string> Client::ReadDiagnostics(StringViewArg endpoint, StringViewArg document,
                                     const CallOptions& o) {
   return Wait<std::string>(*loop_, core_, MakeObserve(endpoint, document, o));
 }

@@ -63,7 +63,7 @@ Result<LeaseDetails> Client::ReadLease(std::uint64_t id, const ReadOptions& o) {
   return Wait<LeaseDetails>(*loop_, core_, MakeReadLease(id, o));
 }
 
-Result<LeaseDetails> Client::ListLeaseKeys(std::uint64_t id, std::string_view after,
+Result<LeaseDetails> Client::ListLeaseKeys(std::uint64_t id, StringViewArg after,
                                            const ReadOptions& o) {
   return Wait<LeaseDetails>(*loop_, core_, MakeListLeaseKeys(id, after, o));
 }

@@ -10,8 +10,8 @@
 #include <utility>
 #include <vector>
 
-#include "endpoints.h"
 #include "errors.h"
+#include "options.h"
 #include "quorate/client.h"
 
 namespace {
@@ -106,7 +106,7 @@ int RunBank(quorate::Client& client) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  quorate::Client client({.endpoints = examples::Endpoints(argc, argv)});
+  quorate::Client client(examples::OptionsFor(argc, argv));
   try {
     return RunBank(client);
   } catch (const examples::Failure& failure) {

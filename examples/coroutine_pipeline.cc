@@ -11,8 +11,8 @@
 #include <iostream>
 #include <string>
 
-#include "endpoints.h"
 #include "errors.h"
+#include "options.h"
 #include "quorate/client.h"
 
 using boost::asio::awaitable;
@@ -70,7 +70,7 @@ int main(int argc, char** argv) {
   boost::asio::io_context loop;
   // Long enough for a new leader, should one die.
   quorate::Client client(
-      loop, {.endpoints = examples::Endpoints(argc, argv), .timeout = std::chrono::seconds(10)});
+      loop, examples::OptionsFor(argc, argv).Timeout(std::chrono::seconds(10)));
   Progress progress;
   co_spawn(loop, Run(client, progress), boost::asio::detached);
   loop.run();

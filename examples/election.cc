@@ -5,8 +5,8 @@
 #include <future>
 #include <iostream>
 
-#include "endpoints.h"
 #include "errors.h"
+#include "options.h"
 #include "quorate/client.h"
 
 namespace {
@@ -23,7 +23,7 @@ bool PrintLeader(const quorate::LeaderInfo& leader) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  quorate::Client client({.endpoints = examples::Endpoints(argc, argv)});
+  quorate::Client client(examples::OptionsFor(argc, argv));
   const quorate::Election election(client, kElection);
 
   const auto first = election.Campaign("alpha:8080");

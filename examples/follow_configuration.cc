@@ -8,13 +8,13 @@
 #include <mutex>
 #include <string>
 
-#include "endpoints.h"
 #include "errors.h"
+#include "options.h"
 #include "quorate/client.h"
 
 int main(int argc, char** argv) {
   using std::chrono::seconds;
-  quorate::Client client({.endpoints = examples::Endpoints(argc, argv)});
+  quorate::Client client(examples::OptionsFor(argc, argv));
   if (const auto put = client.Put("service/colour", "green"); !put)
     return examples::GiveUp(put.error());
 

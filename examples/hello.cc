@@ -3,8 +3,8 @@
 //   example_hello [HOST:PORT,...]
 #include <iostream>
 
-#include "endpoints.h"
 #include "errors.h"
+#include "options.h"
 #include "quorate/client.h"
 
 using namespace std::chrono_literals;
@@ -16,20 +16,20 @@ void Print(const char* level, const quorate::Result<quorate::GetReply>& got) {
   std::cout << level << ": ";
   if (!got) {
     // A refusal is an error with its numbers, never an older value than was asked for.
-    std::cout << ToString(got.error()) << '\n';
+    std::cout << got.error() << '\n';
     return;
   }
   const quorate::Certificate& proof = got->certificate;
   std::cout << (got->found ? got->value : "(not found)") << ", index " << proof.applied_index
             << ", node " << proof.node;
   if (proof.age) std::cout << ", at most " << proof.age->count() << " us old";
-  std::cout << " (" << ToString(proof.basis) << ")\n";
+  std::cout << " (" << proof.basis << ")\n";
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  quorate::Client client({.endpoints = examples::Endpoints(argc, argv)});
+  quorate::Client client(examples::OptionsFor(argc, argv));
 
   const auto put = client.Put("examples/hello", "world");
   // Every error says whether the write can have taken effect.

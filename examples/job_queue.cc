@@ -15,8 +15,8 @@
 #include <thread>
 #include <utility>
 
-#include "endpoints.h"
 #include "errors.h"
+#include "options.h"
 #include "quorate/client.h"
 
 namespace {
@@ -135,14 +135,14 @@ void RunQueue(quorate::Client& client, const quorate::ElectedLeader& leader) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  quorate::Client client({.endpoints = examples::Endpoints(argc, argv), .timeout = 10s});
+  quorate::Client client(examples::OptionsFor(argc, argv).Timeout(10s));
   try {
     // A second copy of this program waits here until the first has resigned.
     const auto leader = Checked(client.Campaign("queue/scheduler", "example"));
     RunQueue(client, leader);
     // If this fails, the leadership ends with its TTL.
     if (const auto resigned = client.Resign(leader); !resigned) {
-      std::cerr << ToString(resigned.error()) << '\n';
+      std::cerr << resigned.error() << '\n';
     }
     return 0;
   } catch (const examples::Failure& failure) {

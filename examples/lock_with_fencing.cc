@@ -4,8 +4,8 @@
 #include <iostream>
 #include <string>
 
-#include "endpoints.h"
 #include "errors.h"
+#include "options.h"
 #include "quorate/client.h"
 
 using namespace std::chrono_literals;
@@ -46,7 +46,7 @@ int Run(quorate::Client& client) {
 }  // namespace
 
 int main(int argc, char** argv) {
-  quorate::Client client({.endpoints = examples::Endpoints(argc, argv)});
+  quorate::Client client(examples::OptionsFor(argc, argv));
   try {
     return Run(client);
   } catch (const examples::Failure& failure) {

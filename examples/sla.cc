@@ -4,8 +4,8 @@
 //   example_sla [HOST:PORT,...] [SLA]
 #include <iostream>
 
-#include "endpoints.h"
 #include "errors.h"
+#include "options.h"
 #include "quorate/client.h"
 
 using namespace std::chrono_literals;
@@ -17,16 +17,16 @@ int main(int argc, char** argv) {
     std::cerr << sla.error().detail << '\n';
     return 2;
   }
-  quorate::Client client({.endpoints = examples::Endpoints(argc, argv)});
+  quorate::Client client(examples::OptionsFor(argc, argv));
   if (const auto put = client.Put("examples/price", "42"); !put)
     return examples::GiveUp(put.error());
   const auto got = client.Get("examples/price", {.sla = *sla, .timeout = 500ms, .explain = true});
   if (!got) return examples::GiveUp(got.error());
-  std::cout << "requested " << ToString(*sla) << '\n'
+  std::cout << "requested " << *sla << '\n'
             << "got " << got->value << " from step " << got->rung + 1 << ": "
-            << ToString((*sla)[got->rung].level) << '\n';
+            << (*sla)[got->rung].level << '\n';
   for (const quorate::Miss& miss : got->misses) {
-    std::cout << "missed step " << miss.rung + 1 << ": " << ToString(miss.error.code) << ", "
+    std::cout << "missed step " << miss.rung + 1 << ": " << miss.error.code << ", "
               << miss.error.detail << '\n';
   }
   // By this machine's clock alone, whatever the clocks of the nodes did.

@@ -5,8 +5,8 @@
 //   example_spans [HOST:PORT,...] [TRACEPARENT]
 #include <iostream>
 
-#include "endpoints.h"
 #include "errors.h"
+#include "options.h"
 #include "quorate/client.h"
 
 namespace {
@@ -21,16 +21,14 @@ void Export(const quorate::CallSpan& span) {
             << Nanoseconds(span.end) << " attempts " << span.call.attempts << " error "
             << (span.call.error != nullptr ? ToString(span.call.error->code) : "none") << '\n';
   for (const auto& refusal : span.refusals) {
-    std::cout << "  node " << refusal.node << " rejected the request: " << ToString(refusal.code)
-              << '\n';
+    std::cout << "  node " << refusal.node << " rejected the request: " << refusal.code << '\n';
   }
 }
 
 }  // namespace
 
 int main(int argc, char** argv) {
-  quorate::Options options;
-  options.endpoints = examples::Endpoints(argc, argv);
+  quorate::Options options = examples::OptionsFor(argc, argv);
   options.observer.on_span = Export;
   quorate::Client client(options);
   // With an OpenTelemetry SDK, this comes from the current span.

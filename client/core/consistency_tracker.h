@@ -18,6 +18,9 @@ Token TokenOf(const Certificate& certificate, std::uint64_t cluster_id);
 // even though the node reported success.
 Validation<ErrorPtr> ValidateFreshness(const Call& call, const wire::Certificate& certificate);
 
+// The reply to a multi-get of no keys. Its position is the earliest that the read could have had.
+MultiGetReply ReplyWithoutKeys(const ReadProgress& read);
+
 // Remembers the newest state that any reply has shown, and fills in the tokens and ages of replies.
 // Used on the client's loop, except for seen(), which is thread-safe.
 class ConsistencyTracker {

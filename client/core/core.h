@@ -68,6 +68,8 @@ class Core final : public std::enable_shared_from_this<Core>,
 
   // For BulkClient. Any thread may call this before the first Submit().
   void ExtendDeadlinesOnProgress() { router_.ExtendDeadlinesOnProgress(); }
+  // For MemberClient, under the same rule.
+  void SetTokenKey(const std::string& key) { pool_.SetTokenKey(key); }
   // The longest time that a call can take.
   std::chrono::milliseconds MaxTimeFor(const Call& call) const {
     return router_.HasExtendableDeadline(call) ? kMaxTimeout : TimeFor(call);
@@ -144,6 +146,7 @@ class Core final : public std::enable_shared_from_this<Core>,
   bool TakeReply(Call& call, const wire::Frame& frame, T& reply);
   bool TakeReply(Call& call, const wire::Frame& frame, Session& session);
   bool TakeReply(Call& call, const wire::Frame& frame, OpenedSession& opened);
+  void CompleteWithoutKeys(CallPtr call);
   void OnReadSucceeded(Call& call, ReadReply& reply);
   void OnWriteSucceeded(const Call& call, WriteReply& reply);
 

@@ -195,7 +195,7 @@ void Connection::Greet() {
   if (stream_.confidential() && !probe()) {
     hello.set_user(settings_.sign_in.user);
     hello.set_secret(settings_.sign_in.secret);
-    hello.set_token_key(settings_.sign_in.token_key);
+    hello.set_token_key(settings_.token_key);
   }
   wire::AppendFrame(out_, wire::FrameType::kHello, wire::kFlagReceipts, kHelloRequest, hello,
                     std::string_view());

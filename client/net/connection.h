@@ -89,6 +89,7 @@ class Connection : public std::enable_shared_from_this<Connection> {
     bool gateway = false;
     bool relies_on_access_control = false;
     SignIn sign_in;
+    std::string token_key;  // see MemberOptions
     bool sign_in_without_tls = false;
     std::chrono::milliseconds dial_timeout{0};
     std::chrono::milliseconds patience{0};  // replaces dial_timeout if it is longer

@@ -29,6 +29,8 @@ internal::CallPtr AsyncCalls::MakeRevokeSessions(const SessionSelection& selecti
   wire::Command command;
   wire::RevokeSessions& revoke = *command.mutable_revoke_sessions();
   revoke.mutable_id()->Assign(selection.ids.begin(), selection.ids.end());
+  // Nodes reject an empty selection, but ignore an unknown id. No session has the id 0.
+  if (selection.ids.empty() && selection.owner.empty() && !selection.all) revoke.add_id(0);
   revoke.set_owner(selection.owner);
   revoke.set_all(selection.all);
   internal::CallPtr call = NewCommandCall(kRevoke, command, o);

@@ -151,8 +151,8 @@ CallPtr AsyncCalls::MakeGet(std::string_view key, const ReadOptions& o) {
 
 CallPtr AsyncCalls::MakeMultiGet(const std::vector<std::string>& keys, const ReadOptions& o) {
   CallPtr call = NewPointRead(kMultiGet, o);
-  if (keys.empty() || keys.size() > wire::kMaxMultiGetKeys) {
-    Reject(*call, Invalid(std::to_string(keys.size()) + " keys requested, but a multi-get takes 1 to " +
+  if (keys.size() > wire::kMaxMultiGetKeys) {
+    Reject(*call, Invalid(std::to_string(keys.size()) + " keys requested, but a multi-get takes at most " +
                           std::to_string(wire::kMaxMultiGetKeys) + " keys"));
   }
   std::size_t bytes = 0;

@@ -44,8 +44,6 @@ CallPtr NewCall(const Operation& operation, const AnyOptions& o) {
   call->request_id = o.request_id;
   if constexpr (requires { o.caller; }) call->caller = o.caller;
   if constexpr (requires { o.max_result_bytes; }) call->max_result_bytes = o.max_result_bytes;
-  if constexpr (requires { o.keeps_view; }) call->keeps_view = o.keeps_view;
-  if constexpr (requires { o.kept_view; }) call->kept_view = o.kept_view;
   call->trace = MakeCallTrace(o.traceparent);
   call->cancellation = o.cancellation.state();
   return call;

@@ -38,9 +38,9 @@ CallPtr AsyncCalls::MakeChangeMembers(const std::vector<MemberChange>& changes,
                                       const CallOptions& o) {
   static constexpr Operation kChange{
       .name = "change_members", .type = FrameType::kMembers, .changes_cluster = true};
+  if (changes.empty()) return MakeListMembers(o);
   CallPtr call = NewCall(kChange, o);
   call->request = internal::MembersRequest{.changes = changes, .force = o.force};
-  if (changes.empty()) Reject(*call, Invalid("the list of membership changes is empty"));
   for (const MemberChange& change : changes) {
     if (FindInvalidUtf8(change.address + " " + change.directory) != std::string_view::npos) {
       Reject(*call, Invalid("the address or directory of a member is not UTF-8"));

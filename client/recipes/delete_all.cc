@@ -29,7 +29,7 @@ class FirstDeleteOperation final : public ComposedOperation<DeleteRangeReply> {
   // A step reports invalid arguments, including bounds in the wrong order, which a transaction
   // takes for an empty range.
   void Start() override {
-    const bool is_inverted = !range_.last.empty() && range_.first >= range_.last;
+    const bool is_inverted = !range_.last.empty() && range_.first > range_.last;
     if (is_inverted || Calls::MakeDeleteRange(range_, max_keys_, options_)->invalid) {
       return SubmitFirstStep(0);
     }

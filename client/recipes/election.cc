@@ -139,11 +139,11 @@ internal::ComposedOperationPtr<LeaderInfo> AsyncCalls::MakeObserveLeader(
       [last](Token& /*position*/) { return last->value_or(LeaderInfo()); });
 }
 
-Result<ElectedLeader> Election::Campaign(std::string_view value, const ElectionOptions& o) const {
+Result<ElectedLeader> Election::Campaign(StringViewArg value, const ElectionOptions& o) const {
   return client_->Campaign(name_, value, o);
 }
 
-Result<WriteReply> Election::Proclaim(const ElectedLeader& leader, std::string_view value,
+Result<WriteReply> Election::Proclaim(const ElectedLeader& leader, StringViewArg value,
                                       const CallOptions& o) const {
   return client_->Proclaim(leader, value, o);
 }

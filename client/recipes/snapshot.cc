@@ -93,7 +93,7 @@ internal::ComposedOperationPtr<SnapshotReader> AsyncHistoryCalls::MakeSnapshotRe
   return std::make_shared<internal::SnapshotOperation>(core_, level, o);
 }
 
-Result<GetReply> SnapshotReader::Get(std::string_view key, const ReadOptions& o) const {
+Result<GetReply> SnapshotReader::Get(StringViewArg key, const ReadOptions& o) const {
   return ReadThrough<GetReply>(core_, Calls::MakeGet(key, AtSnapshot(token_, o)));
 }
 

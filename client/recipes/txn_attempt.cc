@@ -14,7 +14,7 @@ namespace internal {
 namespace {
 
 Item ItemOfPut(const RangePut& put, bool keys_only) {
-  Item item{.key = put.key, .value = keys_only ? std::string() : put.value, .lease = put.lease};
+  Item item{.key = put.key, .value = keys_only ? "" : put.value, .lease = put.lease};
   if (put.ttl.count() != 0) item.ttl = put.ttl;
   return item;
 }
@@ -215,7 +215,7 @@ bool TxnAttempt::CommitsAtMostOnce() const {
 
 }  // namespace internal
 
-Result<GetReply> Txn::Get(std::string_view key) {
+Result<GetReply> Txn::Get(StringViewArg key) {
   Result<std::vector<Item>> items = attempt_.Get({std::string(key)});
   if (!items) return tl::make_unexpected(std::move(items.error()));
   GetReply reply;
@@ -240,15 +240,15 @@ Result<std::vector<Item>> Txn::Scan(const Range& range, const TxnScanOptions& o)
   return attempt_.Scan(range, o);
 }
 
-void Txn::Put(std::string_view key, std::string_view value, const TxnPutOptions& o) {
+void Txn::Put(StringViewArg key, StringViewArg value, const TxnPutOptions& o) {
   attempt_.Put(key, value, o);
 }
 
-void Txn::Increment(std::string_view key, std::int64_t by) {
+void Txn::Increment(StringViewArg key, std::int64_t by) {
   attempt_.Increment(key, by);
 }
 
-void Txn::Delete(std::string_view key) {
+void Txn::Delete(StringViewArg key) {
   attempt_.Delete(key);
 }
 

@@ -153,7 +153,7 @@ std::string_view ToString(Decision decision) {
   return "refused";
 }
 
-Range Range::Prefix(std::string_view prefix) {
+Range Range::Prefix(StringViewArg prefix) {
   Range range{std::string(prefix), std::string(prefix)};
   // The least key above all that start with the prefix: drop trailing 0xff, then add one to the
   // last byte.

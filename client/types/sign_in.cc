@@ -5,8 +5,8 @@
 
 namespace quorate::internal {
 
-bool IsWellFormed(const SignIn& credentials) {
-  return IsValidUserName(credentials.user) && credentials.secret.size() <= wire::kMaxSecretBytes;
+bool IsWellFormed(std::string_view user, std::string_view secret) {
+  return IsValidUserName(user) && secret.size() <= wire::kMaxSecretBytes;
 }
 
 }  // namespace quorate::internal

@@ -151,7 +151,7 @@ bool Dispatcher::DeniesEveryone() const {
   return *has_users_ && !callers_.supports_users();
 }
 
-bool Dispatcher::AwaitsAccessControl(const SignIn& identity) const {
+bool Dispatcher::AwaitsAccessControl(const gateway::Credentials& identity) const {
   return node_.client_options.relies_on_access_control && !*has_users_ &&
          identity.user == gateway::kAnonymousUser;
 }

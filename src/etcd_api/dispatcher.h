@@ -19,6 +19,7 @@
 #include "src/etcd_api/rpc/call_counters.h"
 #include "src/etcd_api/rpc/method_table.h"
 #include "src/gateway/clients/client_pool.h"
+#include "src/gateway/message/credentials.h"
 #include "src/gateway/message/load.h"
 #include "src/gateway/reads/local_reads.h"
 #include "src/gateway/sharing/lanes.h"
@@ -56,7 +57,7 @@ class Dispatcher {
   bool DeniesEveryone() const;
   // True if the caller has no credentials, and this port is closed to it until access control is
   // on.
-  bool AwaitsAccessControl(const SignIn& identity) const;
+  bool AwaitsAccessControl(const gateway::Credentials& identity) const;
   void Identify(const Pending& pending);
   void StartMethod(const Pending& pending, const Callers::Identity& identity);
   void SweepStreams();

@@ -8,6 +8,8 @@
 #include <cstring>
 #include <utility>
 
+#include "client/common/zero_byte.h"
+
 namespace quorate {
 namespace {
 
@@ -80,15 +82,6 @@ tl::expected<DetectedEncoding, std::string> DetectEncoding(std::string_view head
   if (head.starts_with("\xff\xfe")) return DetectedEncoding{Encoding::kUtf16Little, 2};
   if (head.starts_with("\xfe\xff")) return DetectedEncoding{Encoding::kUtf16Big, 2};
   return DetectedEncoding{};
-}
-
-Validation<> ValidateNoZeroByte(std::string_view text, std::uint64_t first_line) {
-  const std::size_t zero = text.find('\0');
-  if (zero == std::string_view::npos) return {};
-  const auto newlines = static_cast<std::uint64_t>(std::ranges::count(text.substr(0, zero), '\n'));
-  return tl::make_unexpected("has a zero byte on line " + std::to_string(first_line + newlines) +
-                             ": if it is UTF-16, convert it with iconv -f UTF-16LE -t UTF-8 (or -f "
-                             "UTF-16BE if it is big-endian)");
 }
 
 const Compression* FindCompression(std::string_view head) {

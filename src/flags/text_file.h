@@ -11,7 +11,6 @@
 #include <tl/expected.hpp>
 
 #include "client/common/utf8.h"
-#include "client/common/validation.h"
 
 namespace quorate {
 
@@ -36,9 +35,6 @@ struct DetectedEncoding {
 
 // `head` is the start of the file. The error has the same form as that of DecodeText().
 tl::expected<DetectedEncoding, std::string> DetectEncoding(std::string_view head);
-
-// Rejects decoded text that contains a zero byte. `first_line` is the number of its first line.
-Validation<> ValidateNoZeroByte(std::string_view text, std::uint64_t first_line = 1);
 
 struct Compression {
   std::size_t magic_offset;

@@ -123,14 +123,14 @@ Validation<HttpReply> HttpApi::ValidateCaller(const HttpRequest& request) const 
 
 void HttpApi::ChargeToUser(const HttpRequest& request) const {
   if (!*access_rules_.has_users) return;
-  const std::optional<SignIn> credentials = gateway::CredentialsOf(request);
+  const std::optional<gateway::Credentials> credentials = gateway::CredentialsOf(request);
   if (credentials && clients_->IsVerified(*credentials, request.remote_address)) {
     request.ChargeTo(credentials->user);
   }
 }
 
-std::optional<SignIn> HttpApi::IdentifyCaller(const HttpRequest& request) const {
-  if (!supports_users_) return SignIn{};
+std::optional<gateway::Credentials> HttpApi::IdentifyCaller(const HttpRequest& request) const {
+  if (!supports_users_) return gateway::Credentials{};
   const bool ignores = ignores_credentials_ && !*access_rules_.has_users;
   return ignores ? gateway::CertificateCredentialsOf(request) : gateway::CredentialsOf(request);
 }

@@ -19,6 +19,7 @@
 #include "client/call/request_id_generator.h"
 #include "client/common/validation.h"
 #include "src/gateway/access/access_rules.h"
+#include "src/gateway/message/credentials.h"
 #include "src/gateway/message/load.h"
 #include "src/gateway/message/message.h"
 #include "src/gateway/reads/local_reads.h"
@@ -57,7 +58,7 @@ class HttpApi {
 
  private:
   // Returns nullopt if the credentials are malformed.
-  std::optional<SignIn> IdentifyCaller(const HttpRequest& request) const;
+  std::optional<gateway::Credentials> IdentifyCaller(const HttpRequest& request) const;
 
   const std::uint64_t node_id_;
   HttpLoad& load_;

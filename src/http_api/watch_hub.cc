@@ -154,7 +154,7 @@ WatchHub::WatchHub(const gateway::UserClient& user, std::uint32_t quota)
       load_(user.load()),
       charge_(user.memory().ChargeClient()),
       quota_(quota),
-      client_(loop_, user.options()) {
+      client_(loop_, user.member_options()) {
   load_.watch_hubs += 1;
 }
 

@@ -12,6 +12,7 @@
 #include <tuple>
 #include <vector>
 
+#include "client/member_client.h"
 #include "quorate/client.h"
 #include "src/gateway/clients/user_client.h"
 #include "src/gateway/message/load.h"
@@ -79,7 +80,7 @@ class WatchHub : public std::enable_shared_from_this<WatchHub> {
   std::deque<Delivery> deliveries_;
   // Streams with other ranges or positions often receive the same changes.
   std::weak_ptr<const LargeEvents> last_large_;
-  Client client_;
+  MemberClient client_;
 };
 
 // Finds the hub for a new event stream. `done` may be called immediately. The error is kTooMany if

@@ -35,10 +35,8 @@ bool UseErrorsOfKeyedWrites(const Error& error) {
 }
 
 bool UseResultLimits(Client& client) {
-  const auto reply = client.Delete("k", {.max_result_bytes = 1, .keeps_view = true});
-  if (!reply) return reply.error().cause == ErrorCause::kResultLimit;
-  return client.Get("k", ReadOptions{.kept_view = reply->revision}) &&
-         client.Scan(Range::All(), ScanOptions{.kept_view = reply->revision});
+  const auto reply = client.Delete("k", {.max_result_bytes = 1});
+  return reply || reply.error().cause == ErrorCause::kResultLimit;
 }
 
 // Added in 0.18.0.

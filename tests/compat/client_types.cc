@@ -1,7 +1,10 @@
 // Types, names and texts: what a node fills in, and a test of a caller would make by hand.
+#include <format>
 #include <initializer_list>
 #include <memory>
+#include <ostream>
 #include <set>
+#include <type_traits>
 #include <utility>
 
 #include "tests/compat/client_api.h"
@@ -296,3 +299,39 @@ void CheckTypes(const Token& seen) {
   Replies();
   Handlers();
 }
+
+// Printing and Options::FromEnvironment() of 0.22.0, beside the printers that earlier programs had
+// to define for themselves. Compiling the rest of this file is the test.
+namespace compat_printing {
+
+struct Own {};
+
+Own operator<<(std::ostream& out, const quorate::Error& error);
+template <typename Stream>
+Own operator<<(Stream& out, const quorate::Level& level);
+template <typename T>
+requires std::is_enum_v<T> Own operator<<(std::ostream& out, T value);
+
+template <typename T>
+constexpr bool kUsesOwn =
+    std::is_same_v<Own, decltype(std::declval<std::ostream&>() << std::declval<T&>())>;
+static_assert(kUsesOwn<quorate::Error> && kUsesOwn<quorate::Level> && kUsesOwn<quorate::ErrorCode>);
+
+}  // namespace compat_printing
+
+template <>
+struct std::formatter<quorate::Token> : std::formatter<std::string> {
+  auto format(const quorate::Token& token, std::format_context& context) const {
+    return std::formatter<std::string>::format(ToString(token), context);
+  }
+};
+
+namespace compat_printing {
+
+std::string Print(std::ostream& out, const quorate::ReadReply& reply) {
+  const quorate::Result<quorate::Options> options = quorate::Options::FromEnvironment();
+  out << reply.token << reply.certificate << ToString(reply.certificate);
+  return options ? std::format("{}", reply.token) : std::format("{}", options.error());
+}
+
+}  // namespace compat_printing

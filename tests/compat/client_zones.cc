@@ -21,7 +21,6 @@ static_assert(std::is_same_v<decltype(MemberInfo::http_url), std::string>);
 static_assert(std::is_same_v<decltype(NodeStatus::etcd_url), std::string>);
 static_assert(std::is_same_v<decltype(PeerStatus::etcd_url), std::string>);
 static_assert(std::is_same_v<decltype(PeerStatus::out_of_space), bool>);
-static_assert(std::is_same_v<decltype(SignIn::token_key), std::string>);
 static_assert(std::is_same_v<decltype(Access::token_keys), std::map<std::string, std::string>>);
 
 static_assert(std::is_same_v<decltype(NodeStatus::feature_hold), std::uint32_t>);  // 0.10.0

@@ -15,6 +15,13 @@ HAS_SYSTEM_LIBRARIES = all(Path("/usr/include", header).exists() for header in (
 OTHERS = ("g++-12", "clang++") if HAS_SYSTEM_LIBRARIES else ()
 COMPILERS = sorted({COMPILER, *map(Path, filter(None, map(shutil.which, OTHERS)))})
 PARAMETERS = "Client& client, Txn& txn, SnapshotReader& snapshot, std::string text, std::string_view view"
+PRELUDE = """#include <quorate/client.h>
+using namespace quorate;
+struct Convertible { operator std::string_view(); operator std::string(); };
+struct AnyType { template <typename T> operator T() const; };
+void done(Result<WriteReply>);
+#line 1
+"""
 ERROR = re.compile(r"^<stdin>:(\d+):\d+: error", re.MULTILINE)
 
 ONE_STRING = (
@@ -41,7 +48,41 @@ OTHER_MISUSE = (
     'if (!client.Put("a", "b")->found) return',
     'if (client.Put("a", "b")->found == true) return',
 )
+# Each has a key or a value in place of the $.
+TAKE_TEXT = (
+    *(f"client.{call}" for call in ('Put($, "v")', 'Put("k", $)', "Delete($)", "Get($)", 'Append("k", $)')),
+    *(f"client.{call}" for call in ("Increment($, 1)", "Touch($, {})", "Update($, {})", "AcquireLock($)")),
+    *(f"client.{call}" for call in ('Campaign("e", $)', "Proclaim({}, $)", "Leader($)", "Observe($, {})")),
+    *(f"client.{call}" for call in ("ListLeaseKeys(1, $)", "Status($)", 'CompareAndSet("k", Absent{}, $)')),
+    *(f"client.{call}" for call in ("Mirror({}).Get($)", "Mirror({}).Read($, {})")),
+    *(f"client.Async{call}, done)" for call in ('Put("k", $', 'Put("k", $, {}', 'Append("k", $', "Delete($")),
+    *(f"txn.{call}" for call in ('Put("k", $)', "Get($)", "Delete($)", "Increment($, 1)")),
+    *(f"Change::{call}" for call in ('Put("k", $)', 'Append("k", $)', "Delete($)", "Get($)", "Touch($, {})")),
+    *(f"Compare::{call}" for call in ('Value("k", {}, $)', "Exists($)", "Number($, {}, 1)", "Revision($, {}, 1)")),
+    *(f"Range::{call}" for call in ("Prefix($)", "Key($)", "From($)")),
+    'RangeCompare::Value("k", {}, $)',
+    'Range("a", $)',
+    'RangePut{"k", $}',
+    "RangePut{.key = $}",
+    "WithValue{$}",
+    "snapshot.Get($)",
+    'Election(client, "e").Campaign($)',
+    "WriteOptions().IdempotencyKey($)",
+    "LockOptions().Holder($)",
+)
+TAKE_NO_BRACES = ("RangeCompare::Exists($)", "RangeDelete{$}", "[&]() -> NewValue { return $; }")
+NULLS = tuple(call.replace("$", null) for call in TAKE_TEXT + TAKE_NO_BRACES for null in ("0", "NULL", "nullptr"))
+TEXTS = (
+    *('"a"', "text", "text.data()", "std::as_const(text)", "std::move(text)", "Convertible()", "AnyType()"),
+    *("{}", '{"a"}', "{text}", "{text.data(), text.size()}", "{text.begin(), text.end()}"),
+)
 CORRECT = (
+    *(call.replace("$", text) for call in TAKE_TEXT for text in TEXTS),
+    *(call.replace("$", text) for call in TAKE_NO_BRACES for text in ('"a"', "text")),
+    'client.Put(view, {view}); client.Put("k", {nullptr, 0})',
+    "Change::Put({3, 'x'}, {'a', 'b'})",
+    'RangePut put; put.key = "k"; put.value = view; put.value = text; put.value = {}; text = put.key + put.value',
+    'std::invoke(&Client::Put, client, "k", text, WriteOptions())',
     'client.DeleteAll({"a", "b"})',
     "client.DeleteAll({text, text})",
     "client.DeleteAll(Range::From(view))",
@@ -53,8 +94,7 @@ CORRECT = (
 
 def diagnose(compiler: Path, statements: tuple[str, ...]) -> dict[str, str]:
     """Returns the compiler's errors and their notes for each statement that it rejects."""
-    source = "#include <quorate/client.h>\nusing namespace quorate;\n#line 1\n"
-    source += "".join(f"void F{at}({PARAMETERS}) {{ {text}; }}\n" for at, text in enumerate(statements))
+    source = PRELUDE + "".join(f"void F{at}({PARAMETERS}) {{ {text}; }}\n" for at, text in enumerate(statements))
     limit = ["-ferror-limit=0"] if "clang" in compiler.resolve().name else []
     command = [str(compiler), "-std=c++20", "-fsyntax-only", "-w", *limit, f"-I{INCLUDE}", "-x", "c++", "-"]
     output = subprocess.run(command, input=source, capture_output=True, text=True, check=False).stderr
@@ -70,9 +110,10 @@ class Misuse(unittest.TestCase):
     def test_exactly_the_misuses_are_rejected(self) -> None:
         for compiler in COMPILERS:
             with self.subTest(compiler=compiler.name):
-                errors = diagnose(compiler, ONE_STRING + OTHER_MISUSE + CORRECT)
-                self.assertEqual(set(errors), {*ONE_STRING, *OTHER_MISUSE}, errors)
+                errors = diagnose(compiler, ONE_STRING + OTHER_MISUSE + NULLS + CORRECT)
+                self.assertEqual(set(errors), {*ONE_STRING, *OTHER_MISUSE, *NULLS}, errors)
                 self.assertEqual([text for text in ONE_STRING if "Range::Prefix" not in errors[text]], [])
+                self.assertEqual([text for text in NULLS if "are strings" not in errors[text]], [])
 
 
 if __name__ == "__main__":

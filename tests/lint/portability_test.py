@@ -15,8 +15,8 @@ POSIX_HEADERS = set(
 LIBRARY_FOLDERS = ("absl/", "boost/", "google/", "openssl/", "quorate/", "tl/")
 # The client calls C functions as ::name(). Add a function here if POSIX.1-2008 has it.
 POSIX_FUNCTIONS = set(
-    "accept access bind clock_gettime close fcntl getpeername getpid getsockname gmtime_r inet_ntop inet_pton "
-    "kill listen mkdtemp poll read setsockopt shutdown sigpending sigtimedwait stat waitpid".split()
+    "accept access bind clock_gettime close faccessat fcntl getpeername getpid getsockname gmtime_r inet_ntop "
+    "inet_pton kill listen mkdtemp poll read setsockopt shutdown sigpending sigtimedwait stat waitpid".split()
 )
 # Extensions that POSIX headers declare too.
 EXTENSIONS = re.compile(

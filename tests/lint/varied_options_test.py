@@ -59,8 +59,7 @@ VARIED = {
 # The reasons, each with its options. A struct's name stands for all its fields.
 EXCUSED = {
     "Only a member's own HTTP and etcd ports set it, and their workloads reach it there": (
-        "Options.member_address ReadOptions.kept_view ScanOptions.kept_view WriteOptions.keeps_view "
-        "WatchOptions.on_part"
+        "Options.member_address WatchOptions.on_part"
     ),
     "It is passed on to one write, as the option of the same name in WriteOptions": (
         "LockOptions.node ElectionOptions.node UpdateOptions.attach"

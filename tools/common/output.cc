@@ -3,7 +3,6 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include <cmath>
 #include <cstdio>
 #include <cstdlib>
 #include <iostream>
@@ -11,67 +10,8 @@
 #include "base/json_text.h"
 
 namespace quorate::tools {
-namespace {
-
-using std::chrono::microseconds;
-
-double Milliseconds(microseconds time) {
-  return static_cast<double>(time.count()) / 1000;
-}
-
-std::string Age(const Certificate& certificate) {
-  if (!certificate.age) return "of unknown age";
-  if (certificate.age->count() == 0) return "current when asked";
-  const double ms = Milliseconds(*certificate.age);
-  char text[64];
-  // Ages round up: a bound must not shrink on its way to the reader.
-  std::snprintf(text, sizeof(text), ms < 10 ? "at most %.1f ms old" : "at most %.0f ms old",
-                ms < 10 ? std::ceil(ms * 10) / 10 : std::ceil(ms));
-  return text;
-}
-
-std::string_view Reason(const Certificate& certificate) {
-  switch (certificate.basis) {
-    case Basis::kReadIndex:
-      return "confirmed by a quorum";
-    case Basis::kLease:
-      return "leader's lease";
-    case Basis::kAnchor:
-      return "anchor";
-    case Basis::kCommit:
-      return "committed";
-    case Basis::kAsOf:
-      return "as of that index";
-    case Basis::kNone:
-      return "no bound known";
-  }
-  return "no bound known";
-}
-
-}  // namespace
-
-std::string Describe(const Certificate& certificate) {
-  std::string text = "index " + std::to_string(certificate.applied_index) + ", term " +
-                     std::to_string(certificate.term) + ", node " +
-                     std::to_string(certificate.node);
-  if (certificate.basis == Basis::kCommit) return text + ", committed";
-  if (certificate.basis == Basis::kAsOf) {
-    return text + ", " + std::string(Reason(certificate)) + " (the node has applied " +
-           std::to_string(certificate.fresh_index) + ")";
-  }
-  if (certificate.basis == Basis::kNone && !certificate.age) return text + ", of unknown age";
-  text += (certificate.keys_current ? ", these keys current, others " : ", ") + Age(certificate);
-  if (certificate.age && certificate.lag > 0) {
-    text += " but for the last " + std::to_string(certificate.lag) +
-            (certificate.lag == 1 ? " entry" : " entries");
-  }
-  text += " (" + std::string(Reason(certificate));
-  if (certificate.via_leader) text += ", via the leader";
-  return text + ")";
-}
-
 std::string Describe(const ReadReply& reply, const Sla& sla) {
-  std::string text = Describe(reply.certificate);
+  std::string text = ToString(reply.certificate);
   if (reply.rung >= sla.size()) return text;
   text += "; rung " + std::to_string(reply.rung + 1) + " of " + std::to_string(sla.size()) + ", " +
           ToString(sla[reply.rung].level);
@@ -214,7 +154,7 @@ void PrintReadReply(const Settings& settings, const ReadReply& reply, const Sla&
 }
 
 void PrintWriteReply(const Settings& settings, const WriteReply& reply) {
-  std::string line = Describe(reply.certificate);
+  std::string line = ToString(reply.certificate);
   if (reply.repeated) line += ", by an earlier attempt";
   PrintProof(settings, line, reply.token);
 }

@@ -15,9 +15,7 @@
 
 namespace quorate::tools {
 
-// "index 1093, term 7, node 3, at most 118 ms old (anchor)"
-std::string Describe(const Certificate& certificate);
-// The same, and with an SLA which rung was met, and why those before it were not.
+// The certificate, and with an SLA which rung was met, and why those before it were not.
 std::string Describe(const ReadReply& reply, const Sla& sla);
 
 // JSON: src/format/replies.h has what goes into it.

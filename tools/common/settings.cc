@@ -3,8 +3,6 @@
 #include <algorithm>
 #include <cstdlib>
 
-#include "client/common/address.h"
-#include "client/common/route.h"
 #include "client/common/shell_word.h"
 #include "src/flags/program.h"
 #include "tools/common/certificate_warning.h"
@@ -31,10 +29,6 @@ std::string CheckPemFile(const std::string& path) {
   return valid ? "" : valid.error();
 }
 
-Parsed<std::string> NormalizeRoute(const std::string& text) {
-  return ParseRoute(text).map(&AddressRoute::ToString);
-}
-
 std::string JoinedByCommas(const std::vector<std::string>& items) {
   std::string text;
   for (const std::string& item : items) text += (text.empty() ? "" : ",") + item;
@@ -49,12 +43,7 @@ milliseconds Settings::deadline() const {
 }
 
 Options Settings::client_options() const {
-  Options options;
-  options.endpoints = endpoints;
-  for (const std::string& route : routes) {
-    const std::size_t equals = route.find('=');
-    options.routes[route.substr(0, equals)] = route.substr(equals + 1);
-  }
+  Options options = ToOptions();
   if (const auto wanted = ClusterId::Parse(cluster_id); wanted && !wanted->any()) {
     options.is_cluster = [id = *wanted](std::uint64_t other) { return id.Matches(other); };
   }
@@ -63,19 +52,10 @@ Options Settings::client_options() const {
   if (json || verbose) {
     options.observer.on_call = [ids = request_ids](const CallEvent& call) { ids->Record(call); };
   }
-  options.tls = tls;
   for (std::string* path : {&options.tls.authority, &options.tls.certificate, &options.tls.key}) {
     *path = KeepPemFile(*path);
   }
   WarnOfExpiringCertificate(tls.certificate);
-  options.sign_in.user = user;
-  // Never from an argument, which everybody on the machine could read.
-  const char* const secret = std::getenv("QUORATE_SECRET");
-  if (!secret_file.empty()) {
-    options.sign_in.secret = secret_from_file;
-  } else if (!user.empty() && secret != nullptr) {
-    options.sign_in.secret = secret;
-  }
   options.traceparent = traceparent;
   // Set by programs that trace what they start, for all of it: a malformed one is their business.
   const char* const inherited = std::getenv("TRACEPARENT");
@@ -116,17 +96,15 @@ void AddGlobalOptions(Syntax app, Settings& settings) {
              "Connect to these comma-separated client addresses. The other nodes are discovered "
              "from them")
       .SeparatedBy(',')
-      .Transform(
-          [](const std::string& text) { return ParseHostPort(text).map(&HostPort::ToString); },
-          "HOST:PORT,...")
-      .Environment("QUORATE_ENDPOINTS")
-      .ShowDefault("127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003");
+      .Transform(internal::NormalizeEndpoint, "HOST:PORT,...")
+      .Environment(internal::kEndpointsVariable)
+      .ShowDefault(JoinedByCommas(internal::ConnectionSettings().endpoints));
   app.Option("--route", settings.routes,
              "Connect to the address TO whenever a node's address is FROM, for example through a "
              "proxy or a tunnel: --route db1:7001=127.0.0.1:17001")
       .SeparatedBy(',')
-      .Transform(NormalizeRoute, "FROM=TO,...")
-      .Environment("QUORATE_ROUTE")
+      .Transform(internal::NormalizeRoute, "FROM=TO,...")
+      .Environment(internal::kRouteVariable)
       .HiddenWhileEmpty();
   app.Option("--cluster-id", settings.cluster_id,
              "Connect only to the cluster with this id, in decimal or hexadecimal, as shown by "
@@ -148,31 +126,31 @@ void AddGlobalOptions(Syntax app, Settings& settings) {
   app.Option("--tls-authority", settings.tls.authority,
              "Enable TLS and verify the nodes with this CA certificate file")
       .Check(CheckPemFile, "FILE")
-      .Environment("QUORATE_TLS_AUTHORITY")
+      .Environment(internal::kTlsAuthorityVariable)
       .HiddenWhileEmpty();
   app.Option("--tls-certificate", settings.tls.certificate,
              "Present this client certificate file for mutual TLS")
       .Check(CheckPemFile, "FILE")
-      .Environment("QUORATE_TLS_CERTIFICATE")
+      .Environment(internal::kTlsCertificateVariable)
       .HiddenWhileEmpty();
   app.Option("--tls-key", settings.tls.key,
              "Read the client certificate's private key from this file")
       .Check(CheckPemFile, "FILE")
-      .Environment("QUORATE_TLS_KEY")
+      .Environment(internal::kTlsKeyVariable)
       .HiddenWhileEmpty();
   app.Option("--tls-name", settings.tls.name,
              "Expect this name in node certificates instead of the host name. quorate://CLUSTER "
              "accepts any member of that cluster")
-      .Environment("QUORATE_TLS_NAME")
+      .Environment(internal::kTlsNameVariable)
       .HiddenWhileEmpty();
   app.Option("--user", settings.user,
              "Authenticate as this user, with the password from --secret-file or QUORATE_SECRET "
              "(default: the client certificate's identity)")
-      .Environment("QUORATE_USER")
+      .Environment(internal::kUserVariable)
       .HiddenWhileEmpty();
   AddSecretFileOption(app, "--secret-file", settings.secret_file, settings.secret_from_file,
                       "Read the password for --user from the first line of this file")
-      .Environment("QUORATE_SECRET_FILE")
+      .Environment(internal::kSecretFileVariable)
       .HiddenWhileEmpty();
   app.Option("--node", settings.node,
              "Send requests only to the node with this id, without failover (0: any node)")

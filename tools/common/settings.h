@@ -9,6 +9,7 @@
 
 #include "client/bulk_client.h"
 #include "client/common/quantity.h"
+#include "client/types/connection_settings.h"
 #include "quorate/client.h"
 #include "src/flags/syntax.h"
 #include "tools/common/request_ids.h"
@@ -22,19 +23,13 @@ namespace quorate::tools {
 constexpr std::chrono::hours kLongest{1};  // that any command waits
 constexpr std::chrono::hours kLongestTtl{24 * 365 * 10};  // of a key
 
-struct Settings {
-  std::vector<std::string> endpoints{"127.0.0.1:7001", "127.0.0.1:7002", "127.0.0.1:7003"};
+struct Settings : internal::ConnectionSettings {
   std::string cluster_id = "0";  // in any form that ClusterId takes; 0: any
   std::string deadline_text{};   // empty: the default
   std::uint64_t node = 0;  // 0: not pinned
   bool json = false;
   bool verbose = false;
-  Tls tls{};
-  std::string user;         // in whose name; empty: the certificate says it
-  std::string secret_file;  // of that user
-  std::string secret_from_file{};
   std::string traceparent{};  // empty: as the environment says
-  std::vector<std::string> routes{};  // each FROM=TO
   // With -v or --json, clients made from client_options() record their requests here.
   std::shared_ptr<RequestIds> request_ids = std::make_shared<RequestIds>();
   const Program* program = nullptr;  // tells which settings are on the command line

@@ -6,6 +6,7 @@
 #include <algorithm>
 #include <cerrno>
 
+#include "client/common/zero_byte.h"
 #include "tools/import/export_marks.h"
 
 namespace quorate::tools {

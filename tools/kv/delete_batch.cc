@@ -16,7 +16,7 @@ namespace {
 constexpr std::uint32_t kDefaultBatchKeys = 500;
 
 bool IsInverted(const Range& range) {
-  return !range.last.empty() && range.first >= range.last;
+  return !range.last.empty() && range.first > range.last;
 }
 
 // Deletes the keys of `range` before `resume`, or all if that is empty. A node rejects the

@@ -4,7 +4,7 @@
 #include <iterator>
 #include <utility>
 
-#include "src/flags/text_file.h"
+#include "client/common/zero_byte.h"
 
 namespace quorate::tools {
 namespace {

@@ -31,6 +31,7 @@
 #include "quorate/read.h"
 #include "quorate/session.h"
 #include "quorate/status.h"
+#include "quorate/string_arg.h"
 #include "quorate/update.h"
 #include "quorate/watch.h"
 #include "quorate/write.h"
@@ -66,32 +67,32 @@ class AsyncCalls {
   AsyncCalls(AsyncCalls&&) = delete;
 
   template <typename CompletionToken>
-  auto AsyncPut(std::string_view key, std::string_view value, const WriteOptions& o,
+  auto AsyncPut(StringViewArg key, StringViewArg value, const WriteOptions& o,
                 CompletionToken&& token) {
     return Initiate<WriteReply>(MakePut(key, value, o), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncDelete(std::string_view key, const WriteOptions& o, CompletionToken&& token) {
+  auto AsyncDelete(StringViewArg key, const WriteOptions& o, CompletionToken&& token) {
     return Initiate<WriteReply>(MakeDelete(key, o), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncCompareAndSet(std::string_view key, const Expectation& expect, std::string_view value,
+  auto AsyncCompareAndSet(StringViewArg key, const Expectation& expect, StringViewArg value,
                           const WriteOptions& o, CompletionToken&& token) {
     return Initiate<WriteReply>(MakeCompareAndSet(key, expect, value, o),
                                 std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncIncrement(std::string_view key, std::int64_t by, const WriteOptions& o,
+  auto AsyncIncrement(StringViewArg key, std::int64_t by, const WriteOptions& o,
                       CompletionToken&& token) {
     return Initiate<WriteReply>(MakeIncrement(key, by, o), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncAppend(std::string_view key, std::string_view value, const WriteOptions& o,
+  auto AsyncAppend(StringViewArg key, StringViewArg value, const WriteOptions& o,
                    CompletionToken&& token) {
     return Initiate<WriteReply>(MakeAppend(key, value, o), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncTouch(std::string_view key, std::chrono::milliseconds ttl, const WriteOptions& o,
+  auto AsyncTouch(StringViewArg key, std::chrono::milliseconds ttl, const WriteOptions& o,
                   CompletionToken&& token) {
     return Initiate<WriteReply>(MakeTouch(key, ttl, o), std::forward<CompletionToken>(token));
   }
@@ -122,18 +123,18 @@ class AsyncCalls {
     return Initiate<WriteReply>(MakeCloseSession(session, o), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  [[nodiscard]] auto AsyncAcquireLock(std::string_view key, const LockOptions& o,
+  [[nodiscard]] auto AsyncAcquireLock(StringViewArg key, const LockOptions& o,
                                       CompletionToken&& token) {
     return Initiate<Lock>(MakeAcquireLock(key, o), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  [[nodiscard]] auto AsyncCampaign(std::string_view name, std::string_view value,
+  [[nodiscard]] auto AsyncCampaign(StringViewArg name, StringViewArg value,
                                    const ElectionOptions& o, CompletionToken&& token) {
     return Initiate<ElectedLeader>(MakeCampaign(name, value, o),
                                    std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncProclaim(const ElectedLeader& leader, std::string_view value, const CallOptions& o,
+  auto AsyncProclaim(const ElectedLeader& leader, StringViewArg value, const CallOptions& o,
                      CompletionToken&& token) {
     return Initiate<WriteReply>(MakeProclaim(leader, value, o),
                                 std::forward<CompletionToken>(token));
@@ -143,25 +144,25 @@ class AsyncCalls {
     return AsyncCloseSession(leader.session(), o, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncLeader(std::string_view name, const ReadOptions& o, CompletionToken&& token) {
+  auto AsyncLeader(StringViewArg name, const ReadOptions& o, CompletionToken&& token) {
     return Initiate<LeaderInfo>(MakeLeader(name, o), std::forward<CompletionToken>(token));
   }
   // `each` takes a const LeaderInfo& and returns false to stop. It runs on the loop's thread.
   template <std::invocable<const LeaderInfo&> Each, typename CompletionToken>
-  auto AsyncObserve(std::string_view name, const Each& each, const WatchOptions& o,
+  auto AsyncObserve(StringViewArg name, const Each& each, const WatchOptions& o,
                     CompletionToken&& token) {
     return Initiate<LeaderInfo>(MakeObserveLeader(name, each, o),
                                 std::forward<CompletionToken>(token));
   }
   // `function` is an UpdateFunction. It runs on the loop's thread.
   template <typename Function, typename CompletionToken>
-  auto AsyncUpdate(std::string_view key, const Function& function, const UpdateOptions& o,
+  auto AsyncUpdate(StringViewArg key, const Function& function, const UpdateOptions& o,
                    CompletionToken&& token) {
     return Initiate<UpdateReply>(MakeUpdate(key, function, o),
                                  std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncGet(std::string_view key, const ReadOptions& o, CompletionToken&& token) {
+  auto AsyncGet(StringViewArg key, const ReadOptions& o, CompletionToken&& token) {
     return Initiate<GetReply>(MakeGet(key, o), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
@@ -199,12 +200,12 @@ class AsyncCalls {
     return Initiate<Token>(MakeWatch(range, each, o), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncStatus(std::string_view endpoint, const CallOptions& o, CompletionToken&& token) {
+  auto AsyncStatus(StringViewArg endpoint, const CallOptions& o, CompletionToken&& token) {
     return Initiate<NodeStatus>(MakeStatus(endpoint, o), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncReadDiagnostics(std::string_view endpoint, std::string_view document,
-                            const CallOptions& o, CompletionToken&& token) {
+  auto AsyncReadDiagnostics(StringViewArg endpoint, StringViewArg document, const CallOptions& o,
+                            CompletionToken&& token) {
     return Initiate<std::string>(MakeObserve(endpoint, document, o),
                                  std::forward<CompletionToken>(token));
   }
@@ -273,28 +274,28 @@ class AsyncCalls {
   // The same calls with default options.
 
   template <typename CompletionToken>
-  auto AsyncPut(std::string_view key, std::string_view value, CompletionToken&& token) {
+  auto AsyncPut(StringViewArg key, StringViewArg value, CompletionToken&& token) {
     return AsyncPut(key, value, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncDelete(std::string_view key, CompletionToken&& token) {
+  auto AsyncDelete(StringViewArg key, CompletionToken&& token) {
     return AsyncDelete(key, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncCompareAndSet(std::string_view key, const Expectation& expect, std::string_view value,
+  auto AsyncCompareAndSet(StringViewArg key, const Expectation& expect, StringViewArg value,
                           CompletionToken&& token) {
     return AsyncCompareAndSet(key, expect, value, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncIncrement(std::string_view key, std::int64_t by, CompletionToken&& token) {
+  auto AsyncIncrement(StringViewArg key, std::int64_t by, CompletionToken&& token) {
     return AsyncIncrement(key, by, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncAppend(std::string_view key, std::string_view value, CompletionToken&& token) {
+  auto AsyncAppend(StringViewArg key, StringViewArg value, CompletionToken&& token) {
     return AsyncAppend(key, value, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncTouch(std::string_view key, std::chrono::milliseconds ttl, CompletionToken&& token) {
+  auto AsyncTouch(StringViewArg key, std::chrono::milliseconds ttl, CompletionToken&& token) {
     return AsyncTouch(key, ttl, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
@@ -322,16 +323,16 @@ class AsyncCalls {
     return AsyncCloseSession(session, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  [[nodiscard]] auto AsyncAcquireLock(std::string_view key, CompletionToken&& token) {
+  [[nodiscard]] auto AsyncAcquireLock(StringViewArg key, CompletionToken&& token) {
     return AsyncAcquireLock(key, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  [[nodiscard]] auto AsyncCampaign(std::string_view name, std::string_view value,
+  [[nodiscard]] auto AsyncCampaign(StringViewArg name, StringViewArg value,
                                    CompletionToken&& token) {
     return AsyncCampaign(name, value, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncProclaim(const ElectedLeader& leader, std::string_view value, CompletionToken&& token) {
+  auto AsyncProclaim(const ElectedLeader& leader, StringViewArg value, CompletionToken&& token) {
     return AsyncProclaim(leader, value, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
@@ -339,19 +340,19 @@ class AsyncCalls {
     return AsyncResign(leader, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncLeader(std::string_view name, CompletionToken&& token) {
+  auto AsyncLeader(StringViewArg name, CompletionToken&& token) {
     return AsyncLeader(name, {}, std::forward<CompletionToken>(token));
   }
   template <std::invocable<const LeaderInfo&> Each, typename CompletionToken>
-  auto AsyncObserve(std::string_view name, const Each& each, CompletionToken&& token) {
+  auto AsyncObserve(StringViewArg name, const Each& each, CompletionToken&& token) {
     return AsyncObserve(name, each, WatchOptions(), std::forward<CompletionToken>(token));
   }
   template <typename Function, typename CompletionToken>
-  auto AsyncUpdate(std::string_view key, const Function& function, CompletionToken&& token) {
+  auto AsyncUpdate(StringViewArg key, const Function& function, CompletionToken&& token) {
     return AsyncUpdate(key, function, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncGet(std::string_view key, CompletionToken&& token) {
+  auto AsyncGet(StringViewArg key, CompletionToken&& token) {
     return AsyncGet(key, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
@@ -383,11 +384,11 @@ class AsyncCalls {
     return AsyncWatch(range, each, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncStatus(std::string_view endpoint, CompletionToken&& token) {
+  auto AsyncStatus(StringViewArg endpoint, CompletionToken&& token) {
     return AsyncStatus(endpoint, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncReadDiagnostics(std::string_view endpoint, std::string_view document,
+  auto AsyncReadDiagnostics(StringViewArg endpoint, StringViewArg document,
                             CompletionToken&& token) {
     return AsyncReadDiagnostics(endpoint, document, {}, std::forward<CompletionToken>(token));
   }

@@ -9,6 +9,7 @@
 
 #include "quorate/async_history_calls.h"
 #include "quorate/lease.h"
+#include "quorate/string_arg.h"
 
 namespace quorate {
 
@@ -37,7 +38,7 @@ class AsyncLeaseCalls : public AsyncHistoryCalls {
     return Initiate<LeaseDetails>(MakeReadLease(id, o), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncListLeaseKeys(std::uint64_t id, std::string_view after, const ReadOptions& o,
+  auto AsyncListLeaseKeys(std::uint64_t id, StringViewArg after, const ReadOptions& o,
                           CompletionToken&& token) {
     return Initiate<LeaseDetails>(MakeListLeaseKeys(id, after, o),
                                   std::forward<CompletionToken>(token));
@@ -70,7 +71,7 @@ class AsyncLeaseCalls : public AsyncHistoryCalls {
     return AsyncReadLease(id, ReadOptions(), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncListLeaseKeys(std::uint64_t id, std::string_view after, CompletionToken&& token) {
+  auto AsyncListLeaseKeys(std::uint64_t id, StringViewArg after, CompletionToken&& token) {
     return AsyncListLeaseKeys(id, after, ReadOptions(), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>

@@ -4,7 +4,10 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <string>
 #include <string_view>
+
+#include "quorate/printing.h"
 
 namespace quorate {
 
@@ -38,5 +41,8 @@ struct Certificate {
   // as `age`.
   bool keys_current = false;
 };
+
+// "index 1093, term 7, node 3, at most 118 ms old (anchor)"
+std::string ToString(const Certificate& certificate);
 
 }  // namespace quorate

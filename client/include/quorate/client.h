@@ -2,7 +2,7 @@
 //
 //   quorate::Client client({.endpoints = {"127.0.0.1:7001", "127.0.0.1:7002"}});
 //   auto put = client.Put("colour", "green");
-//   if (!put) std::cerr << ToString(put.error()) << '\n';
+//   if (!put) std::cerr << put.error() << '\n';
 //   auto got = client.Get("colour", {.level = quorate::StaleBy(200ms), .timeout = 50ms});
 //   if (got && got->found) std::cout << got->value << " at index " << got->revision << '\n';
 //
@@ -12,7 +12,7 @@
 // range_transaction.h, transact.h (serializable transactions), lease.h,
 // explanation.h (why a read was answered so), status.h (nodes, snapshots),
 // members.h (who takes part), access.h (who may do what), administration.h (revoking sessions,
-// verifying replicas), result.h (errors), version.h.
+// verifying replicas), result.h (errors), printing.h (streams and std::format), version.h.
 //
 // Every call also comes as Async... (async_calls.h), with any Asio completion token of signature
 // void(Result<T>): a callback, boost::asio::use_future, boost::asio::use_awaitable. Options may be
@@ -75,6 +75,7 @@
 #include "quorate/session.h"
 #include "quorate/snapshot.h"
 #include "quorate/status.h"
+#include "quorate/string_arg.h"
 #include "quorate/token.h"
 #include "quorate/transact.h"
 #include "quorate/update.h"
@@ -119,21 +120,21 @@ class Client : public AsyncLeaseCalls {
   // The blocking calls. Not from a handler: that would wait for itself, and throws
   // std::logic_error.
 
-  Result<WriteReply> Put(std::string_view key, std::string_view value, const WriteOptions& o = {});
-  Result<WriteReply> Delete(std::string_view key, const WriteOptions& o = {});
+  Result<WriteReply> Put(StringViewArg key, StringViewArg value, const WriteOptions& o = {});
+  Result<WriteReply> Delete(StringViewArg key, const WriteOptions& o = {});
   // Sets the key if the expectation holds; otherwise changes nothing and fails with kCompareFailed.
-  Result<WriteReply> CompareAndSet(std::string_view key, const Expectation& expect,
-                                   std::string_view value, const WriteOptions& o = {});
+  Result<WriteReply> CompareAndSet(StringViewArg key, const Expectation& expect,
+                                   StringViewArg value, const WriteOptions& o = {});
   // Adds to a decimal number of 64 bits; an absent key counts as 0. The sum is in the reply.
   // kNotANumber, kOutOfRange: nothing was changed.
-  Result<WriteReply> Increment(std::string_view key, std::int64_t by, const WriteOptions& o = {});
+  Result<WriteReply> Increment(StringViewArg key, std::int64_t by, const WriteOptions& o = {});
   // Puts bytes behind the value; an absent key counts as empty. kValueTooLarge: nothing was
   // changed.
-  Result<WriteReply> Append(std::string_view key, std::string_view value,
+  Result<WriteReply> Append(StringViewArg key, StringViewArg value,
                             const WriteOptions& o = {});
   // Gives a key another time to live, as WriteOptions::ttl does, or takes it away: zero. Its value
   // and revision stay. An absent key: WriteReply::found is Found::kNo.
-  Result<WriteReply> Touch(std::string_view key, std::chrono::milliseconds ttl,
+  Result<WriteReply> Touch(StringViewArg key, std::chrono::milliseconds ttl,
                            const WriteOptions& o = {});
   Result<TransactionReply> Execute(const Transaction& transaction, const WriteOptions& o = {});
   Result<RangeTransactionReply> ExecuteRange(const RangeTransaction& transaction,
@@ -148,7 +149,7 @@ class Client : public AsyncLeaseCalls {
   // Reads the key, calls `function` on this thread, and writes its result if the key is unchanged.
   // After a conflict it backs off and starts again. The result is applied at most once.
   // kCompareFailed: every attempt within the timeout met a conflict.
-  Result<UpdateReply> Update(std::string_view key, const UpdateFunction& function,
+  Result<UpdateReply> Update(StringViewArg key, const UpdateFunction& function,
                              const UpdateOptions& o = {});
   // Runs `function` on this thread as a serializable transaction, again after each conflict. Its
   // writes are applied at most once. kCompareFailed: every attempt met a conflict. kInvalid:
@@ -167,7 +168,7 @@ class Client : public AsyncLeaseCalls {
   Result<LeaseReply> RevokeLease(std::uint64_t id, const WriteOptions& o = {});
   Result<LeaseDetails> ReadLease(std::uint64_t id, const ReadOptions& o = {});
   // Like ReadLease(), with one page of the lease's keys that follow `after`.
-  Result<LeaseDetails> ListLeaseKeys(std::uint64_t id, std::string_view after = {},
+  Result<LeaseDetails> ListLeaseKeys(std::uint64_t id, StringViewArg after = {},
                                      const ReadOptions& o = {});
   // One page of the leases whose ids follow `after`.
   Result<LeasePage> ListLeases(std::uint64_t after = 0, const ReadOptions& o = {});
@@ -179,28 +180,29 @@ class Client : public AsyncLeaseCalls {
   Result<WriteReply> CloseSession(const Session& session, const CallOptions& o = {});
   // kCompareFailed: somebody else held it for as long as LockOptions::wait. It may be free later.
   // The detail names the holder, and `have` is its fencing token.
-  [[nodiscard]] Result<Lock> AcquireLock(std::string_view key, const LockOptions& o = {});
+  [[nodiscard]] Result<Lock> AcquireLock(StringViewArg key, const LockOptions& o = {});
 
   // Waits until this candidate leads the election `name`, and publishes `value`. The errors are
   // those of AcquireLock().
-  [[nodiscard]] Result<ElectedLeader> Campaign(std::string_view name, std::string_view value,
+  [[nodiscard]] Result<ElectedLeader> Campaign(StringViewArg name, StringViewArg value,
                                                const ElectionOptions& o = {});
   // Publishes a new value without a new election. kSessionExpired: `leader` no longer leads.
-  Result<WriteReply> Proclaim(const ElectedLeader& leader, std::string_view value,
+  Result<WriteReply> Proclaim(const ElectedLeader& leader, StringViewArg value,
                               const CallOptions& o = {});
   // Ends the leadership, and waits until the cluster has recorded that.
   Result<WriteReply> Resign(const ElectedLeader& leader, const CallOptions& o = {});
-  Result<LeaderInfo> Leader(std::string_view name, const ReadOptions& o = {});
+  Result<LeaderInfo> Leader(StringViewArg name, const ReadOptions& o = {});
   // Calls `each` with the current leader, and again after each change, until it returns false.
   // Returns the last state. Continues through node failures, compaction and restores, but may then
   // skip leaders. WatchOptions::from and `previous` are ignored.
-  Result<LeaderInfo> Observe(std::string_view name,
+  Result<LeaderInfo> Observe(StringViewArg name,
                              const std::function<bool(const LeaderInfo&)>& each,
                              const WatchOptions& o = {});
 
-  Result<GetReply> Get(std::string_view key, const ReadOptions& o = {});
+  Result<GetReply> Get(StringViewArg key, const ReadOptions& o = {});
   // All at one index. At most 1,000 keys, together of at most 63 KiB; keys and values of the answer
-  // at most 1 MiB.
+  // at most 1 MiB. Without keys, no node is asked, and the reply has the position that the client
+  // has seen or the level names.
   Result<MultiGetReply> MultiGet(const std::vector<std::string>& keys, const ReadOptions& o = {});
   Result<ScanPage> Scan(const Range& range, const ScanOptions& o = {});
   // The page after the one that gave `cursor`. kCursorExpired if the cursor is too old or its
@@ -257,10 +259,10 @@ class Client : public AsyncLeaseCalls {
                            std::forward<CompletionToken>(token));
   }
 
-  Result<NodeStatus> Status(std::string_view endpoint, const CallOptions& o = {});
+  Result<NodeStatus> Status(StringViewArg endpoint, const CallOptions& o = {});
   // What that node has seen lately, as JSON: "history/60", "requests/ID" and so on, the same
   // documents as at its HTTP port (docs/reference/diagnostics.md). kInvalid names those that there are.
-  Result<std::string> ReadDiagnostics(std::string_view endpoint, std::string_view document,
+  Result<std::string> ReadDiagnostics(StringViewArg endpoint, StringViewArg document,
                                       const CallOptions& o = {});
   // Has CallOptions::node take a snapshot of its state now. Large ones take a while: give it a
   // timeout of minutes. kNotCaughtUp: its state is not the cluster's; see
@@ -276,7 +278,7 @@ class Client : public AsyncLeaseCalls {
   Result<MemberList> ListMembers(const CallOptions& o = {});
   // All together, each of another member. Answers once that is final, whoever leads by then. What
   // is so already counts as done: after kUnknown, ask again. kNotNow: the detail says why, and what
-  // to do first.
+  // to do first. Without changes, it works like ListMembers().
   Result<MemberList> ChangeMembers(const std::vector<MemberChange>& changes,
                                    const CallOptions& o = {});
   // Has this member lead; 0: the healthiest voter. Answers once it does, and at once if it does

@@ -21,6 +21,7 @@
 #include "quorate/options.h"
 #include "quorate/result.h"
 #include "quorate/session.h"
+#include "quorate/string_arg.h"
 #include "quorate/watch.h"
 #include "quorate/write.h"
 
@@ -78,13 +79,13 @@ class ElectedLeader {
 // this handle. Thread-safe.
 class Election {
  public:
-  Election(Client& client, std::string_view name) : client_(&client), name_(name) {}
+  Election(Client& client, StringViewArg name) : client_(&client), name_(name) {}
 
   const std::string& name() const { return name_; }
 
-  [[nodiscard]] Result<ElectedLeader> Campaign(std::string_view value,
+  [[nodiscard]] Result<ElectedLeader> Campaign(StringViewArg value,
                                                const ElectionOptions& o = {}) const;
-  Result<WriteReply> Proclaim(const ElectedLeader& leader, std::string_view value,
+  Result<WriteReply> Proclaim(const ElectedLeader& leader, StringViewArg value,
                               const CallOptions& o = {}) const;
   Result<WriteReply> Resign(const ElectedLeader& leader, const CallOptions& o = {}) const;
   Result<LeaderInfo> Leader(const ReadOptions& o = {}) const;

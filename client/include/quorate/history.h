@@ -10,10 +10,10 @@
 #include <cstdint>
 #include <optional>
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "quorate/read.h"
+#include "quorate/string_arg.h"
 #include "quorate/write.h"
 
 namespace quorate {
@@ -24,7 +24,7 @@ struct HistoryOptions {
   std::optional<std::chrono::milliseconds> retention{};  // 1 s to ten years; 0: no time limit
   std::optional<std::uint64_t> max_bytes{};              // at least 1 MiB; 0: no size limit
 
-  HistoryOptions& Prefix(std::string_view value) { return prefix = value, *this; }
+  HistoryOptions& Prefix(StringViewArg value) { return prefix = value, *this; }
   HistoryOptions& Retention(std::chrono::milliseconds value) { return retention = value, *this; }
   HistoryOptions& MaxBytes(std::uint64_t value) { return max_bytes = value, *this; }
 };

@@ -22,6 +22,7 @@
 
 #include "quorate/options.h"
 #include "quorate/session.h"
+#include "quorate/string_arg.h"
 #include "quorate/write.h"
 
 namespace quorate {
@@ -57,7 +58,7 @@ struct LockOptions {
 
   LockOptions& Wait(std::chrono::milliseconds value) { return wait = value, *this; }
   LockOptions& Ttl(std::chrono::milliseconds value) { return ttl = value, *this; }
-  LockOptions& Holder(std::string_view value) { return holder = value, *this; }
+  LockOptions& Holder(StringViewArg value) { return holder = value, *this; }
   LockOptions& OnLost(std::function<void()> value) { return on_lost = std::move(value), *this; }
   LockOptions& Cancellation(const quorate::Cancellation& value) {
     return cancellation = value, *this;

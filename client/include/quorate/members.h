@@ -8,6 +8,9 @@
 #include <string_view>
 #include <vector>
 
+#include "quorate/printing.h"
+#include "quorate/string_arg.h"
+
 namespace quorate {
 
 enum class MemberRole : std::uint8_t {
@@ -67,7 +70,7 @@ struct MemberChange {
   };
 
   // Adds a learner. Start the node with `quorated --join`, before or after this change.
-  static MemberChange Add(std::uint64_t id, std::string_view address) {
+  static MemberChange Add(std::uint64_t id, StringViewArg address) {
     return {Kind::kAdd, id, std::string(address), {}};
   }
   // Makes a learner a voter. Fails with kNotNow until the learner has caught up.
@@ -76,12 +79,12 @@ struct MemberChange {
   // Removes a member permanently. Its data directory can never rejoin.
   static MemberChange Remove(std::uint64_t id) { return {Kind::kRemove, id, {}, {}}; }
   // Changes a member's peer address.
-  static MemberChange Move(std::uint64_t id, std::string_view address) {
+  static MemberChange Move(std::uint64_t id, StringViewArg address) {
     return {Kind::kMove, id, std::string(address), {}};
   }
   // Replaces a learner's lost data directory, which `directory` names (MemberInfo::directory). That
   // directory can never rejoin. The next empty one that joins with this id takes its place.
-  static MemberChange Renew(std::uint64_t id, std::string_view directory) {
+  static MemberChange Renew(std::uint64_t id, StringViewArg directory) {
     return {Kind::kRenew, id, {}, std::string(directory)};
   }
   // Makes the data read-only from MemberList::index on, for example for a migration. Until Thaw(),

@@ -119,8 +119,6 @@ struct Tls {
 struct SignIn {
   std::string user{};
   std::string secret{};  // at most 256 bytes
-  // For cluster members only, instead of `secret`: the user's entry in Access::token_keys.
-  std::string token_key{};
 };
 
 // A client.
@@ -174,6 +172,11 @@ struct Options {
   // Reserved for a node's HTTP and etcd ports: while access control is off, the nodes deny the
   // callers that have no certificate.
   bool relies_on_access_control = false;
+
+  // Reads the variables of the `quorate` command: QUORATE_ENDPOINTS, QUORATE_ROUTE, QUORATE_TLS_*,
+  // QUORATE_USER, and QUORATE_SECRET_FILE or else QUORATE_SECRET. The endpoints default to ports
+  // 7001 to 7003 of this machine. kInvalid: the detail names the variable that is wrong.
+  static Result<Options> FromEnvironment();
 
   Options& Endpoints(std::vector<std::string> value) { return endpoints = std::move(value), *this; }
   Options& ClusterId(std::uint64_t value) { return cluster_id = value, *this; }

@@ -16,6 +16,8 @@
 #pragma once
 
 #include <chrono>
+#include <concepts>
+#include <cstddef>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -26,6 +28,7 @@
 #include <vector>
 
 #include "quorate/read.h"
+#include "quorate/string_arg.h"
 #include "quorate/write.h"
 
 namespace quorate {
@@ -39,6 +42,9 @@ struct KeyOrRange {
   KeyOrRange(const char* key) : first(key) {}
   KeyOrRange(Range range) : first(std::move(range.first)), last(std::move(range.last)) {}
   // NOLINTEND(google-explicit-constructor)
+  template <std::integral Number>
+  KeyOrRange(Number) = delete;          // keys are strings: use std::to_string()
+  KeyOrRange(std::nullptr_t) = delete;  // keys are strings
 
   std::string first{};
   std::optional<std::string> last{};  // as in Range; absent: only the key `first`
@@ -80,7 +86,7 @@ struct RangeCompare {
     return {std::move(keys), Target::kLease, relation, lease};
   }
   // As in etcd, it is false without a key, even for kNotEqual. Compare::Value() is true then.
-  static RangeCompare Value(KeyOrRange keys, Relation relation, std::string value) {
+  static RangeCompare Value(KeyOrRange keys, Relation relation, StringArg value) {
     return {std::move(keys), Target::kValue, relation, 0, std::move(value)};
   }
   // Compares the number of keys in the range.
@@ -100,8 +106,8 @@ struct RangeCompare {
 };
 
 struct RangePut {
-  std::string key{};
-  std::string value{};  // may exceed 1 MiB
+  StringArg key{};
+  StringArg value{};  // may exceed 1 MiB
   bool return_previous = false;
   std::uint64_t lease = 0;  // these two are as in WriteOptions
   std::chrono::milliseconds ttl{0};
@@ -176,18 +182,10 @@ struct RangeTransaction {
   std::vector<RangeOperation> then{};
   std::vector<RangeOperation> otherwise{};
 
-  RangeTransaction& When(RangeCompare compare) { return when.push_back(std::move(compare)), *this; }
-  // If these are inlined, GCC 12 wrongly warns that the moved variant may be uninitialized.
-  [[gnu::noinline]] RangeTransaction& Then(RangeOperation step) {
-    return then.push_back(std::move(step)), *this;
-  }
-  [[gnu::noinline]] RangeTransaction& Otherwise(RangeOperation step) {
-    return otherwise.push_back(std::move(step)), *this;
-  }
+  RangeTransaction& When(RangeCompare compare);
+  RangeTransaction& Then(RangeOperation step);
+  RangeTransaction& Otherwise(RangeOperation step);
 };
-
-inline NestedTransaction::NestedTransaction(RangeTransaction transaction)
-    : transaction_(std::make_shared<const RangeTransaction>(std::move(transaction))) {}
 
 // The result of one operation.
 struct RangeResult {

@@ -14,6 +14,7 @@
 #include "quorate/explanation.h"
 #include "quorate/level.h"
 #include "quorate/options.h"
+#include "quorate/string_arg.h"
 #include "quorate/token.h"
 
 namespace quorate {
@@ -32,9 +33,6 @@ struct ReadOptions {
   bool explain = false;       // the reply or the error has an Explanation
   std::string traceparent{};  // as in CallOptions
   std::uint64_t caller = 0;   // as in WriteOptions; the callers take turns on a node's disk
-  // The revision of a write with WriteOptions::keeps_view. While the node that answered it has the
-  // view, no later compaction affects an as-of Get() there.
-  std::uint64_t kept_view = 0;
 
   ReadOptions& Level(const quorate::Level& value) { return level = value, *this; }
   ReadOptions& Sla(const quorate::Sla& value) { return sla = value, *this; }
@@ -113,7 +111,7 @@ struct MultiGetReply : ReadReply {
 
 struct Range {
   Range() = default;  // all keys
-  Range(std::string from, std::string to) : first(std::move(from)), last(std::move(to)) {}
+  Range(StringArg from, StringArg to) : first(std::move(from)), last(std::move(to)) {}
   // Compilers quote the next line. Clang would not if the constructor were explicit.
   Range(std::string_view) = delete;  // use Range::Prefix(), Range::Key() or Range::From()
 
@@ -121,15 +119,15 @@ struct Range {
   std::string last{};   // exclusive; empty: to the end
 
   static Range All() { return {}; }
-  static Range Prefix(std::string_view prefix);
+  static Range Prefix(StringViewArg prefix);
   // Only this key.
-  static Range Key(std::string_view key) {
+  static Range Key(StringViewArg key) {
     constexpr std::size_t kLongestBound = 4096;  // as for keys, so no key extends one of this size
     if (key.size() >= kLongestBound) return Prefix(key);
     return {std::string(key), std::string(key) + '\0'};
   }
   // This key and all later ones.
-  static Range From(std::string_view key) { return {std::string(key), {}}; }
+  static Range From(StringViewArg key) { return {std::string(key), {}}; }
 };
 
 struct ScanOptions {
@@ -147,8 +145,7 @@ struct ScanOptions {
   std::uint64_t limit = 0;
   // Scan() opens no cursor, and sets ScanPage::resume instead. ForEach() and ScanAll() ignore it.
   bool single_page = false;
-  std::uint64_t caller = 0;     // as in ReadOptions
-  std::uint64_t kept_view = 0;  // as in ReadOptions, with `single_page`
+  std::uint64_t caller = 0;  // as in ReadOptions
   // Lists one level: keys that contain the separator after the range's prefix appear as one item
   // for each next segment, with Item::is_prefix. Limits and counts then apply to items. At most 256
   // bytes.
@@ -165,7 +162,7 @@ struct ScanOptions {
   ScanOptions& KeysOnly(bool value = true) { return keys_only = value, *this; }
   ScanOptions& Limit(std::uint64_t value) { return limit = value, *this; }
   ScanOptions& Descending(bool value = true) { return descending = value, *this; }
-  ScanOptions& Separator(std::string_view value) { return separator = value, *this; }
+  ScanOptions& Separator(StringViewArg value) { return separator = value, *this; }
   ScanOptions& PrefixBytes(std::size_t value) { return prefix_bytes = value, *this; }
   ScanOptions& SinglePage(bool value = true) { return single_page = value, *this; }
   ScanOptions& Timeout(std::chrono::milliseconds value) { return timeout = value, *this; }

@@ -11,6 +11,8 @@
 #include <tl/expected.hpp>
 #include <utility>
 
+#include "quorate/printing.h"
+
 namespace quorate {
 
 struct Explanation;  // quorate/explanation.h

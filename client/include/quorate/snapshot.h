@@ -17,6 +17,7 @@
 #include "quorate/level.h"
 #include "quorate/read.h"
 #include "quorate/result.h"
+#include "quorate/string_arg.h"
 #include "quorate/token.h"
 
 namespace quorate {
@@ -39,7 +40,7 @@ class SnapshotReader {
 
   // These block, and work like the Client's calls. They ignore the level in `o`, except for
   // Level::on_unmet. kInvalid: `o` has an SLA with a step that reads another state.
-  Result<GetReply> Get(std::string_view key, const ReadOptions& o = {}) const;
+  Result<GetReply> Get(StringViewArg key, const ReadOptions& o = {}) const;
   Result<MultiGetReply> MultiGet(const std::vector<std::string>& keys,
                                  const ReadOptions& o = {}) const;
   Result<ScanPage> Scan(const Range& range, const ScanOptions& o = {}) const;

@@ -30,6 +30,7 @@
 #include "quorate/read.h"
 #include "quorate/result.h"
 #include "quorate/session.h"
+#include "quorate/string_arg.h"
 #include "quorate/token.h"
 
 namespace quorate {
@@ -71,18 +72,18 @@ class Txn {
   Txn& operator=(const Txn&) = delete;
 
   // A value that this transaction wrote has revision 0. Replies have no certificate.
-  Result<GetReply> Get(std::string_view key);
+  Result<GetReply> Get(StringViewArg key);
   // Returns the keys that exist, in the order asked. The limits are those of Client::MultiGet().
   Result<std::vector<Item>> MultiGet(const std::vector<std::string>& keys);
   // Returns the items in key order. A later insert into the range is a conflict.
   Result<std::vector<Item>> Scan(const Range& range, const TxnScanOptions& o = {});
 
   // An invalid argument fails the transaction.
-  void Put(std::string_view key, std::string_view value, const TxnPutOptions& o = {});
+  void Put(StringViewArg key, StringViewArg value, const TxnPutOptions& o = {});
   // As Client::Increment(). It causes no conflict, unless the transaction also reads the key.
   // The key keeps its TTL, its lease and its session.
-  void Increment(std::string_view key, std::int64_t by);
-  void Delete(std::string_view key);
+  void Increment(StringViewArg key, std::int64_t by);
+  void Delete(StringViewArg key);
   void DeleteRange(const Range& range);
   // Ends the transaction without writing anything, once the function returns.
   void Abort();

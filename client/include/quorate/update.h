@@ -6,6 +6,8 @@
 #pragma once
 
 #include <chrono>
+#include <concepts>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <optional>
@@ -30,6 +32,9 @@ struct NewValue {
   NewValue(std::optional<std::string> text)
       : kind(text ? Kind::kPut : Kind::kAbort), value(std::move(text).value_or("")) {}
   // NOLINTEND(google-explicit-constructor)
+  template <std::integral Number>
+  NewValue(Number) = delete;          // values are strings: use std::to_string()
+  NewValue(std::nullptr_t) = delete;  // values are strings: use Abort() or Delete()
 
   static NewValue Abort() { return NewValue(Kind::kAbort); }  // leaves the key unchanged
   static NewValue Delete() { return NewValue(Kind::kDelete); }

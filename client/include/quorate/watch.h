@@ -15,6 +15,7 @@
 #include "quorate/level.h"
 #include "quorate/options.h"
 #include "quorate/read.h"
+#include "quorate/string_arg.h"
 #include "quorate/token.h"
 
 namespace quorate {
@@ -151,9 +152,9 @@ class Mirror {
   // `max_age`. kWaitForever also accepts an unknown age. kStale: the copy may be older.
   // kNotCaughtUp: it is not loaded yet. kInvalid: the key is outside the range. Never waits.
   // Items have no TTL. Only keys that have history have a lease and a version.
-  Result<std::optional<Item>> Read(std::string_view key, std::chrono::milliseconds max_age) const;
+  Result<std::optional<Item>> Read(StringViewArg key, std::chrono::milliseconds max_age) const;
   // These three ignore the age, and find nothing before the initial load.
-  std::optional<Item> Get(std::string_view key) const;
+  std::optional<Item> Get(StringViewArg key) const;
   std::vector<Item> Items() const;  // sorted by key
   std::size_t size() const;
   Token at() const;  // the position of the copy; empty before the initial load

@@ -15,6 +15,7 @@
 #include "quorate/certificate.h"
 #include "quorate/options.h"
 #include "quorate/session.h"
+#include "quorate/string_arg.h"
 #include "quorate/token.h"
 
 namespace quorate {
@@ -51,8 +52,6 @@ struct WriteOptions {
   // value and 128 bytes. A larger result changes nothing, and fails with ErrorCause::kResultLimit
   // and its size in Error::have. 0: no limit.
   std::size_t max_result_bytes = 0;
-  // For a member's own gateway: the leader keeps a view of its state for ReadOptions::kept_view.
-  bool keeps_view = false;
 
   WriteOptions& Timeout(std::chrono::milliseconds value) { return timeout = value, *this; }
   WriteOptions& Session(const quorate::Session& value) { return session = value, *this; }
@@ -67,7 +66,7 @@ struct WriteOptions {
   WriteOptions& Ttl(std::chrono::milliseconds value) { return ttl = value, *this; }
   WriteOptions& Lease(std::uint64_t value) { return lease = value, *this; }
   WriteOptions& Caller(std::uint64_t value) { return caller = value, *this; }
-  WriteOptions& IdempotencyKey(std::string_view value) { return idempotency_key = value, *this; }
+  WriteOptions& IdempotencyKey(StringViewArg value) { return idempotency_key = value, *this; }
 };
 
 // Whether a key existed before a write.
@@ -94,7 +93,7 @@ struct AtRevision {
   std::uint64_t revision = 0;
 };
 struct WithValue {
-  std::string_view value;
+  StringViewArg value;
 };
 using Expectation = std::variant<Absent, AtRevision, WithValue>;
 
@@ -132,19 +131,13 @@ struct Compare {
   // A revision (an absent key has 0), a value, or a number.
   std::variant<std::uint64_t, std::string, Integer> with;
 
-  static Compare Revision(std::string key, Relation relation, std::uint64_t revision) {
-    return {std::move(key), relation, revision};
-  }
-  static Compare Value(std::string key, Relation relation, std::string value) {
-    return {std::move(key), relation, std::move(value)};
-  }
+  static Compare Revision(StringArg key, Relation relation, std::uint64_t revision);
+  static Compare Value(StringArg key, Relation relation, StringArg value);
   // The value read as Increment reads it: an absent key has 0, and one that holds no number fails
   // the transaction with kNotANumber.
-  static Compare Number(std::string key, Relation relation, std::int64_t number) {
-    return {std::move(key), relation, Integer{number}};
-  }
-  static Compare Exists(std::string key) { return Revision(std::move(key), Relation::kGreater, 0); }
-  static Compare Missing(std::string key) { return Revision(std::move(key), Relation::kEqual, 0); }
+  static Compare Number(StringArg key, Relation relation, std::int64_t number);
+  static Compare Exists(StringArg key) { return Revision(std::move(key), Relation::kGreater, 0); }
+  static Compare Missing(StringArg key) { return Revision(std::move(key), Relation::kEqual, 0); }
 
   operator RangeCompare() const;
 };
@@ -162,18 +155,18 @@ struct Change {
   Change& Ttl(std::chrono::milliseconds time) { return ttl = time, *this; }
   Change& Lease(std::uint64_t id) { return lease = id, *this; }
 
-  static Change Put(std::string key, std::string value) {
+  static Change Put(StringArg key, StringArg value) {
     return {Kind::kPut, std::move(key), std::move(value)};
   }
-  static Change Delete(std::string key) { return {Kind::kDelete, std::move(key)}; }
-  static Change Increment(std::string key, std::int64_t by) {
+  static Change Delete(StringArg key) { return {Kind::kDelete, std::move(key)}; }
+  static Change Increment(StringArg key, std::int64_t by) {
     return {Kind::kIncrement, std::move(key), {}, by};
   }
-  static Change Append(std::string key, std::string value) {
+  static Change Append(StringArg key, StringArg value) {
     return {Kind::kAppend, std::move(key), std::move(value)};
   }
-  static Change Get(std::string key) { return {Kind::kGet, std::move(key)}; }
-  static Change Touch(std::string key, std::chrono::milliseconds ttl) {
+  static Change Get(StringArg key) { return {Kind::kGet, std::move(key)}; }
+  static Change Touch(StringArg key, std::chrono::milliseconds ttl) {
     return Change{Kind::kTouch, std::move(key)}.Ttl(ttl);
   }
 
@@ -185,9 +178,9 @@ struct Transaction {
   std::vector<Change> then{};
   std::vector<Change> otherwise{};
 
-  Transaction& When(Compare compare) { return when.push_back(std::move(compare)), *this; }
-  Transaction& Then(Change change) { return then.push_back(std::move(change)), *this; }
-  Transaction& Otherwise(Change change) { return otherwise.push_back(std::move(change)), *this; }
+  Transaction& When(Compare compare);
+  Transaction& Then(Change change);
+  Transaction& Otherwise(Change change);
 };
 
 struct ChangeResult {

@@ -65,7 +65,7 @@ Callers::Callers(const Node& node, Client& own)
       newest_index_(node.shared->Get<std::atomic<std::uint64_t>>("access index")) {}
 
 std::optional<Callers::Identity> Callers::Identify(const HttpRequest& request) {
-  if (!supports_users_) return SignIn{};
+  if (!supports_users_) return gateway::Credentials{};
   const std::string_view token = TokenOf(request);
   if (token.empty()) return IdentifyWithoutToken(request);
   if (!enforced_) return std::nullopt;  // the token suggests that this has changed
@@ -128,7 +128,7 @@ Callers::Identity Callers::VerifyToken(const HttpRequest& request, std::string_v
     return tl::make_unexpected(InvalidTokenStatus(
         "the token has expired or is not signed by a member, or the user's password was changed"));
   }
-  return SignIn{.user = key->first, .token_key = key->second};
+  return gateway::Credentials{.user = key->first, .token_key = key->second};
 }
 
 }  // namespace quorate::etcd_api

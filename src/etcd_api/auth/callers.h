@@ -18,13 +18,14 @@
 #include "src/etcd_api/rpc/node.h"
 #include "src/etcd_api/rpc/shared_read.h"
 #include "src/etcd_api/rpc/status.h"
+#include "src/gateway/message/credentials.h"
 #include "src/gateway/message/message.h"
 
 namespace quorate::etcd_api {
 
 class Callers {
  public:
-  using Identity = tl::expected<SignIn, Status>;
+  using Identity = tl::expected<gateway::Credentials, Status>;
 
   // `own` connects as the node.
   Callers(const Node& node, Client& own);

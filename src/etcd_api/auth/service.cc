@@ -37,11 +37,11 @@ void ReplyWithToken(TokenAuthority& tokens, const Exchange& exchange, const Acce
 
 // The node checks the password in its handshake, so the lockout of wrong guesses applies.
 void CheckPassword(TokenAuthority& tokens, gateway::ClientPool& clients,
-                   const ExchangePtr& exchange, const SignIn& credentials) {
+                   const ExchangePtr& exchange, const gateway::Credentials& credentials) {
   const HttpRequest& request = exchange->call->request();
   if (!request.secure) return exchange->Fail(PlaintextCredentialsStatus());
   // Without a password, the pool would trust the name.
-  if (credentials.secret.empty() || !internal::IsWellFormed(credentials)) {
+  if (credentials.secret.empty() || !internal::IsWellFormed(credentials.user, credentials.secret)) {
     return exchange->Fail(WrongPasswordStatus("no user can have this name and password"));
   }
   const auto user = clients.Get(credentials, request.remote_address);
@@ -65,8 +65,8 @@ void CheckPassword(TokenAuthority& tokens, gateway::ClientPool& clients,
 void ServeAuthenticate(Callers& callers, gateway::ClientPool& clients, const ExchangePtr& exchange,
                        const pb::AuthenticateRequest& request) {
   // Older releases of etcd accept longer passwords, of which bcrypt uses only 72 bytes.
-  const SignIn credentials{.user = request.name(),
-                           .secret = request.password().substr(0, wire::kMaxSecretBytes)};
+  const gateway::Credentials credentials{
+      .user = request.name(), .secret = request.password().substr(0, wire::kMaxSecretBytes)};
   const auto serve = [&callers, &clients, exchange, credentials](const Result<Access>& access) {
     if (!access) return exchange->Fail(access.error());
     if (!access->enforced) return exchange->Fail(AuthNotEnabledStatus());

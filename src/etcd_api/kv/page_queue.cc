@@ -51,10 +51,11 @@ void PageQueue::Run(Page page) {
   Lane& lane = lanes_.at(page.exchange->user.get());
   if (lane.scanner == nullptr) lane.scanner = page.exchange->user->scanners->Acquire();
   const auto running = std::make_shared<Page>(std::move(page));
-  lane.scanner->client.AsyncScan(running->range, running->options,
-                                 [self = shared_from_this(), running](Result<ScanPage> result) {
-                                   self->Finish(*running, std::move(result));
-                                 });
+  lane.scanner->client.AsyncScanInView(
+      running->range, running->options, running->kept_view,
+      [self = shared_from_this(), running](Result<ScanPage> result) {
+        self->Finish(*running, std::move(result));
+      });
 }
 
 // The lane stays if `done` asks for another page.
@@ -66,6 +67,7 @@ void PageQueue::Finish(Page& page, Result<ScanPage> result) {
 // NOLINTEND(misc-no-recursion)
 
 std::optional<ScanPage> PageQueue::TryLocalPage(const Page& page) {
+  if (page.kept_view != 0) return std::nullopt;
   const Exchange& exchange = *page.exchange;
   const auto scan = [&](const ScanOptions& options) {
     return exchange.reads->TryScan(*exchange.user, page.range, options);

@@ -5,6 +5,7 @@
 
 #include <array>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
@@ -21,8 +22,9 @@ class PageQueue : public std::enable_shared_from_this<PageQueue> {
   struct Page {
     ExchangePtr exchange;
     Range range;
-    ScanOptions options;     // the timeout starts when the page's turn comes
-    Handler<ScanPage> done;  // called later, unless the call has ended by its turn
+    ScanOptions options;          // the timeout starts when the page's turn comes
+    std::uint64_t kept_view = 0;  // see MemberClient
+    Handler<ScanPage> done;       // called later, unless the call has ended by its turn
     std::optional<Call::Clock::time_point> waits_since{};  // set by the queue
   };
 

@@ -114,7 +114,7 @@ void RangeStream::ReadPage() {
   const PageQueues& queues = modest ? lists_->modest_callers : lists_->other_callers;
   (sent_ == 0 ? queues.first : queues.later)
       ->Read({exchange_, Range{read_.keys.first, read_.keys.last.value_or("")}, std::move(options),
-              [self = shared_from_this()](Result<ScanPage> page) {
+              /*kept_view=*/0, [self = shared_from_this()](Result<ScanPage> page) {
                 page ? self->OnPage(*page) : self->exchange_->Fail(page.error());
               }});
 }

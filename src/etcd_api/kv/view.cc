@@ -182,8 +182,10 @@ void Execution::Get(const Part& part) {
   }
   const std::uint64_t node = view_->lags ? view_->leader : exchange_.node.id;
   auto options = exchange_.options<ReadOptions>().Level(AsOf(RevisionOf(part))).Node(node);
-  options.kept_view = view_->kept_view;
-  if (auto local = exchange_.reads->TryGet(*exchange_.user, part.keys.first, options)) {
+  auto local = view_->kept_view == 0
+                   ? exchange_.reads->TryGet(*exchange_.user, part.keys.first, options)
+                   : std::nullopt;
+  if (local) {
     AddRecord(*local);
     return part_ == parts_.size() ? Continue() : Post(&Execution::Continue);
   }
@@ -191,12 +193,12 @@ void Execution::Get(const Part& part) {
   if (has_fallback) options.timeout = std::min(options.timeout, kMaxWaitForEntry);
   if (const auto keys = BatchFrom(part); keys.size() > 1) return Prefetch(keys, options);
   exchange_.user->For(gateway::Lane::kLocal)
-      ->client.AsyncGet(part.keys.first, options,
-                        [self = shared_from_this(), has_fallback](Result<GetReply> reply) {
-                          if (reply || !has_fallback) return self->OnGet(reply);
-                          self->view_->lags = true;
-                          self->Continue();
-                        });
+      ->client.AsyncGetInView(part.keys.first, options, view_->kept_view,
+                              [self = shared_from_this(), has_fallback](Result<GetReply> reply) {
+                                if (reply || !has_fallback) return self->OnGet(reply);
+                                self->view_->lags = true;
+                                self->Continue();
+                              });
 }
 
 std::vector<std::string> Execution::BatchFrom(const Part& part) const {
@@ -222,7 +224,8 @@ void Execution::Prefetch(const std::vector<std::string>& keys, const ReadOptions
     }
     Continue();
   };
-  exchange_.user->For(gateway::Lane::kLocal)->client.AsyncMultiGet(keys, options, std::move(keep));
+  exchange_.user->For(gateway::Lane::kLocal)
+      ->client.AsyncMultiGetInView(keys, options, view_->kept_view, std::move(keep));
 }
 
 void Execution::OnGet(Result<GetReply>& reply) {
@@ -243,7 +246,6 @@ void Execution::Scan(const Part& part, const std::string& last) {
   auto options = exchange_.options<ScanOptions>();
   options.level = RevisionOf(part) == 0 ? kEventual : AsOf(RevisionOf(part));
   options.node = at_leader_ ? view_->leader : exchange_.node.id;
-  options.kept_view = view_->kept_view;
   options.single_page = true;
   options.count_only = collector_.wanted() == 0;
   options.keys_only = !NeedsValues(query_);
@@ -254,7 +256,7 @@ void Execution::Scan(const Part& part, const std::string& last) {
   const bool modest = exchange_.call->memory()->IsModest(0);
   const PageQueues& queues = modest ? view_->lists->modest_callers : view_->lists->other_callers;
   PageQueue& queue = first_page ? *queues.first : *queues.later;
-  queue.Read({view_->exchange, Range{part.keys.first, last}, std::move(options),
+  queue.Read({view_->exchange, Range{part.keys.first, last}, std::move(options), view_->kept_view,
               [self = shared_from_this()](Result<ScanPage> page) {
                 if (!page) return self->OnScanFailed(std::move(page.error()));
                 if (!HaveVersions(page->items)) {

@@ -104,7 +104,7 @@ class WritingTxn : public std::enable_shared_from_this<WritingTxn> {
   void Start(std::size_t covered_bytes = 0);
 
  private:
-  Client& BeginAttempt();
+  MemberClient& BeginAttempt();
   void EndAttempt();
   void OnRejected(const Error& error);
   void OnResultTooLarge(std::size_t bytes);
@@ -126,7 +126,7 @@ class WritingTxn : public std::enable_shared_from_this<WritingTxn> {
 };
 
 // Decides what is deferred, and returns the client for the attempt.
-Client& WritingTxn::BeginAttempt() {
+MemberClient& WritingTxn::BeginAttempt() {
   if (defer_ != Defer::kEverything) {
     const bool with_values = overtaken_ > 0 || lists_->txns_with_values < kMaxTxnsWithValues;
     defer_ = with_values ? Defer::kNothing : Defer::kGetsWithoutWrites;
@@ -146,17 +146,17 @@ void WritingTxn::EndAttempt() {
 
 void WritingTxn::Start(std::size_t covered_bytes) {
   if (exchange_->call->ended()) return;
-  Client& client = BeginAttempt();
+  MemberClient& client = BeginAttempt();
   auto options = exchange_->options<WriteOptions>();
   options.max_result_bytes = max_result_bytes_ =
       std::max(covered_bytes, CoveredResultBytes(*exchange_));
-  options.keeps_view = defer_ == Defer::kEverything;
-  client.AsyncExecuteRange(ToNative(request_, *exchange_->keys, defer_), options,
-                           [self = shared_from_this()](Result<RangeTransactionReply> reply) {
-                             self->EndAttempt();
-                             reply ? self->OnExecuted(std::move(*reply))
-                                   : self->OnRejected(reply.error());
-                           });
+  const bool keeps_view = defer_ == Defer::kEverything;
+  client.AsyncExecuteForView(ToNative(request_, *exchange_->keys, defer_), options, keeps_view,
+                             [self = shared_from_this()](Result<RangeTransactionReply> reply) {
+                               self->EndAttempt();
+                               reply ? self->OnExecuted(std::move(*reply))
+                                     : self->OnRejected(reply.error());
+                             });
 }
 
 // A transaction whose result is too large has changed nothing. It has passed the check of

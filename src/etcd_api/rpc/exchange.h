@@ -52,7 +52,7 @@ struct Exchange {
   Cancellation cancellation = Cancellation::Make();  // of the native calls that use options()
 
   bool is_confirmed() const { return strong_level.token.has_value(); }
-  Client& client() const { return user->For(permit.plan().lane)->client; }
+  MemberClient& client() const { return user->For(permit.plan().lane)->client; }
   // The client for reads that wait for changes.
   Client& watch_client() const { return user->For(gateway::Lane::kWatch)->client; }
 

@@ -55,7 +55,7 @@ Validation<const char*> ValidateAccess(const HttpRequest& request, const AccessR
   return {};
 }
 
-SignIn CertificateCredentialsOf(const HttpRequest& request) {
+Credentials CertificateCredentialsOf(const HttpRequest& request) {
   constexpr std::string_view kMember = "*";
   if (request.user == kMember) return {};  // acts as this node
   return {.user = request.user.empty() ? std::string(kAnonymousUser) : request.user};
@@ -65,7 +65,7 @@ bool HasBasicAuthorization(const HttpRequest& request) {
   return ToLowerCase(request.Header("Authorization").substr(0, kBasic.size())) == kBasic;
 }
 
-std::optional<SignIn> CredentialsOf(const HttpRequest& request) {
+std::optional<Credentials> CredentialsOf(const HttpRequest& request) {
   const std::string_view authorization = request.Header("Authorization");
   if (authorization.empty()) return CertificateCredentialsOf(request);
   if (!request.secure || request.HeaderCount("Authorization") > 1) return std::nullopt;
@@ -73,8 +73,10 @@ std::optional<SignIn> CredentialsOf(const HttpRequest& request) {
   const auto decoded = DecodeBase64(Trimmed(authorization.substr(kBasic.size())));
   const std::size_t colon = decoded ? decoded->find(':') : std::string::npos;
   if (colon == std::string::npos || colon == 0 || colon + 1 == decoded->size()) return std::nullopt;
-  SignIn credentials{.user = decoded->substr(0, colon), .secret = decoded->substr(colon + 1)};
-  return internal::IsWellFormed(credentials) ? std::optional(std::move(credentials)) : std::nullopt;
+  Credentials credentials{.user = decoded->substr(0, colon), .secret = decoded->substr(colon + 1)};
+  return internal::IsWellFormed(credentials.user, credentials.secret)
+             ? std::optional(std::move(credentials))
+             : std::nullopt;
 }
 
 }  // namespace quorate::gateway

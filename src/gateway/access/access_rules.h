@@ -12,6 +12,7 @@
 #include "client/common/validation.h"
 #include "quorate/options.h"
 #include "src/gateway/access/host_names.h"
+#include "src/gateway/message/credentials.h"
 #include "src/gateway/message/message.h"
 
 namespace quorate::gateway {
@@ -38,9 +39,9 @@ Validation<const char*> ValidateAccess(const HttpRequest& request, const AccessR
 // Returns the credentials with which the request is forwarded to the cluster. They come from the
 // Authorization header or else from the client certificate. Empty if that header is malformed or
 // arrived without TLS.
-std::optional<SignIn> CredentialsOf(const HttpRequest& request);
+std::optional<Credentials> CredentialsOf(const HttpRequest& request);
 // The same, without regard to the Authorization header.
-SignIn CertificateCredentialsOf(const HttpRequest& request);
+Credentials CertificateCredentialsOf(const HttpRequest& request);
 // True if a gateway with these options can pass its callers' identities on to the nodes.
 inline bool SupportsUsers(const Options& options) {
   return !options.tls.authority.empty() || options.sign_in_without_tls;

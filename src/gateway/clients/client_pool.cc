@@ -31,11 +31,11 @@ ClientPool::ClientPool(boost::asio::io_context& loop, Options options, HttpLoad&
       totals_(load.shared->Get<Totals>()),
       memory_(NewPortAccount(load, "clients")),
       temporary_memory_(NewPortAccount(load, "temporary clients")),
-      own_(std::make_shared<UserClient>(loop, options_, load, memory_,
+      own_(std::make_shared<UserClient>(loop, MemberOptions{options_}, load, memory_,
                                         UserClient::Lifetime::kPooled)),
       sweep_timer_(loop) {}
 
-std::shared_ptr<UserClient> ClientPool::Get(const SignIn& credentials, const Address& from) {
+std::shared_ptr<UserClient> ClientPool::Get(const Credentials& credentials, const Address& from) {
   if (credentials.user.empty()) return own_;
   if (!credentials.secret.empty()) return GetWithPassword(credentials, from);
   const Entry* entry = FindOrAdd(credentials);
@@ -43,7 +43,7 @@ std::shared_ptr<UserClient> ClientPool::Get(const SignIn& credentials, const Add
   return MakeClient(credentials, credentials.user, UserClient::Lifetime::kTemporary);
 }
 
-std::shared_ptr<UserClient> ClientPool::GetWithPassword(const SignIn& credentials,
+std::shared_ptr<UserClient> ClientPool::GetWithPassword(const Credentials& credentials,
                                                         const Address& from) {
   const Key key = Logins::KeyOf(credentials);
   const auto found = by_user_.find(key);
@@ -58,7 +58,7 @@ std::shared_ptr<UserClient> ClientPool::GetWithPassword(const SignIn& credential
   return entry->user_client;
 }
 
-bool ClientPool::IsVerified(const SignIn& credentials, const Address& from) const {
+bool ClientPool::IsVerified(const Credentials& credentials, const Address& from) const {
   if (credentials.secret.empty()) return true;
   const Key key = Logins::KeyOf(credentials);
   const auto found = by_user_.find(key);
@@ -67,20 +67,20 @@ bool ClientPool::IsVerified(const SignIn& credentials, const Address& from) cons
 }
 
 // The label becomes part of the client's name in the nodes' logs and statistics.
-std::shared_ptr<UserClient> ClientPool::MakeClient(const SignIn& credentials,
+std::shared_ptr<UserClient> ClientPool::MakeClient(const Credentials& credentials,
                                                    const std::string& label,
                                                    UserClient::Lifetime lifetime) {
-  Options options = options_;
-  options.sign_in = credentials;
-  options.name.append(" ").append(label);
+  MemberOptions member{.options = options_, .token_key = credentials.token_key};
+  member.options.sign_in = {.user = credentials.user, .secret = credentials.secret};
+  member.options.name.append(" ").append(label);
   const bool pooled = lifetime == UserClient::Lifetime::kPooled;
-  return std::make_shared<UserClient>(loop_, options, load_, pooled ? memory_ : temporary_memory_,
+  return std::make_shared<UserClient>(loop_, member, load_, pooled ? memory_ : temporary_memory_,
                                       lifetime);
 }
 
 // Returns null if the pool is full. Evicting a client instead would make every request a miss as
 // soon as one user too many takes turns.
-ClientPool::Entry* ClientPool::FindOrAdd(const SignIn& credentials) {
+ClientPool::Entry* ClientPool::FindOrAdd(const Credentials& credentials) {
   Key key = Logins::KeyOf(credentials);
   if (const auto found = by_user_.find(key); found != by_user_.end()) {
     found->second.used = true;
@@ -110,7 +110,8 @@ void ClientPool::Remove(const Key& key) {
 }
 
 // Every authenticated client may read its own permissions, so that call verifies the password.
-std::shared_ptr<UserClient> ClientPool::Verify(const SignIn& credentials, const Address& from) {
+std::shared_ptr<UserClient> ClientPool::Verify(const Credentials& credentials,
+                                               const Address& from) {
   const auto [attempt, is_new] = verifying_.try_emplace({Logins::KeyOf(credentials), from});
   if (!is_new) return attempt->second;
   logins_->BeginCheck(attempt->first.first, from, Logins::Clock::now());
@@ -127,14 +128,15 @@ std::shared_ptr<UserClient> ClientPool::Verify(const SignIn& credentials, const 
   return attempt->second;
 }
 
-void ClientPool::OnVerified(const SignIn& credentials, const Address& from, UserClient& temporary) {
+void ClientPool::OnVerified(const Credentials& credentials, const Address& from,
+                            UserClient& temporary) {
   Entry* entry = FindOrAdd(credentials);
   if (entry == nullptr) return;
   logins_->Remember(Logins::KeyOf(credentials), from);
   temporary.HandOverTo(entry->user_client);
 }
 
-void ClientPool::EvictUnlessAuthenticated(const SignIn& credentials) {
+void ClientPool::EvictUnlessAuthenticated(const Credentials& credentials) {
   const auto found = by_user_.find(Logins::KeyOf(credentials));
   if (found == by_user_.end() || credentials.secret.empty()) return;
   const std::shared_ptr<UserClient> user_client = found->second.user_client;
@@ -147,7 +149,7 @@ void ClientPool::EvictUnlessAuthenticated(const SignIn& credentials) {
       });
 }
 
-void ClientPool::Evict(const SignIn& credentials, const UserClient* client) {
+void ClientPool::Evict(const Credentials& credentials, const UserClient* client) {
   const auto entry = by_user_.find(Logins::KeyOf(credentials));
   if (entry == by_user_.end() || entry->second.user_client.get() != client) return;
   logins_->Forget(entry->first);

@@ -16,6 +16,7 @@
 #include "quorate/client.h"
 #include "src/gateway/clients/logins.h"
 #include "src/gateway/clients/user_client.h"
+#include "src/gateway/message/credentials.h"
 #include "src/gateway/message/load.h"
 #include "src/gateway/sharing/client_memory.h"
 
@@ -38,13 +39,14 @@ class ClientPool : public std::enable_shared_from_this<ClientPool> {
   // `from` is the caller's address. While the pool is full, further users get temporary clients.
   // Returns null if a password would have to be verified while too many others are being verified.
   // Each of them has a connection of its own.
-  std::shared_ptr<UserClient> Get(const SignIn& credentials, const boost::asio::ip::address& from);
+  std::shared_ptr<UserClient> Get(const Credentials& credentials,
+                                  const boost::asio::ip::address& from);
   // True if the credentials need no password, or if the nodes have accepted it from this address.
-  bool IsVerified(const SignIn& credentials, const boost::asio::ip::address& from) const;
+  bool IsVerified(const Credentials& credentials, const boost::asio::ip::address& from) const;
   // Called after a denied request. Evicts the client if its password is no longer valid.
-  void EvictUnlessAuthenticated(const SignIn& credentials);
+  void EvictUnlessAuthenticated(const Credentials& credentials);
   // Does nothing if another client has replaced this one.
-  void Evict(const SignIn& credentials, const UserClient* client);
+  void Evict(const Credentials& credentials, const UserClient* client);
 
  private:
   using Address = Logins::Address;
@@ -61,13 +63,13 @@ class ClientPool : public std::enable_shared_from_this<ClientPool> {
     std::atomic<std::uint64_t> serial = 0;
   };
 
-  std::shared_ptr<UserClient> MakeClient(const SignIn& credentials, const std::string& label,
+  std::shared_ptr<UserClient> MakeClient(const Credentials& credentials, const std::string& label,
                                          UserClient::Lifetime lifetime);
-  Entry* FindOrAdd(const SignIn& credentials);
+  Entry* FindOrAdd(const Credentials& credentials);
   void Remove(const Key& key);
-  std::shared_ptr<UserClient> GetWithPassword(const SignIn& credentials, const Address& from);
-  std::shared_ptr<UserClient> Verify(const SignIn& credentials, const Address& from);
-  void OnVerified(const SignIn& credentials, const Address& from, UserClient& temporary);
+  std::shared_ptr<UserClient> GetWithPassword(const Credentials& credentials, const Address& from);
+  std::shared_ptr<UserClient> Verify(const Credentials& credentials, const Address& from);
+  void OnVerified(const Credentials& credentials, const Address& from, UserClient& temporary);
   void ScheduleSweep();
   void Sweep();
 

@@ -11,7 +11,7 @@
 #include <utility>
 
 #include "client/common/mutex.h"
-#include "quorate/options.h"
+#include "src/gateway/message/credentials.h"
 
 namespace quorate::gateway {
 
@@ -22,12 +22,12 @@ class Logins {
  public:
   using Address = boost::asio::ip::address;
   using Clock = std::chrono::steady_clock;
-  using Key = std::tuple<std::string, std::string, std::string>;  // the fields of SignIn
+  using Key = std::tuple<std::string, std::string, std::string>;  // the fields of Credentials
 
   // Further addresses may also use a verified password, except after a wrong guess.
   static constexpr std::size_t kMaxAddressesPerUser = 4'096;
 
-  static Key KeyOf(const SignIn& credentials) {
+  static Key KeyOf(const Credentials& credentials) {
     return {credentials.user, credentials.secret, credentials.token_key};
   }
 

@@ -13,7 +13,7 @@
 #include <utility>
 #include <vector>
 
-#include "quorate/client.h"
+#include "client/member_client.h"
 #include "src/gateway/clients/user_usage.h"
 #include "src/gateway/message/connection_usage.h"
 #include "src/gateway/sharing/client_memory.h"
@@ -23,13 +23,13 @@ namespace quorate::gateway {
 struct Scanner {
   using Clock = std::chrono::steady_clock;
 
-  Scanner(boost::asio::io_context& loop, const Options& options, const ClientMemory& memory)
+  Scanner(boost::asio::io_context& loop, const MemberOptions& options, const ClientMemory& memory)
       : client(loop, options), charge(memory.ChargeClient()) {}
 
   // A node keeps 16 scans per connection.
   bool MayAbandonScan() const { return abandoned_scans < 15; }
 
-  Client client;
+  MemberClient client;
   const memory::Charge charge;
   int abandoned_scans = 0;  // scans that were left before their end
   // These two are set while a long scan waits for its reader. `evict` must release the scanner.
@@ -40,7 +40,7 @@ struct Scanner {
 // Used only on the thread that runs `loop`.
 class ScannerPool : public std::enable_shared_from_this<ScannerPool> {
  public:
-  ScannerPool(boost::asio::io_context& loop, Options options, ClientMemory memory,
+  ScannerPool(boost::asio::io_context& loop, MemberOptions options, ClientMemory memory,
               std::shared_ptr<UserUsage> usage)
       : loop_(loop),
         options_(std::move(options)),
@@ -82,7 +82,7 @@ class ScannerPool : public std::enable_shared_from_this<ScannerPool> {
   static constexpr std::size_t kFewLongScans = 4;
 
   boost::asio::io_context& loop_;
-  const Options options_;
+  const MemberOptions options_;
   const ClientMemory memory_;
   const std::shared_ptr<UserUsage> usage_;  // includes `long_scans_`
   std::vector<std::unique_ptr<Scanner>> idle_;

@@ -20,13 +20,13 @@ std::optional<std::size_t> LaneClientIndex(Lane lane) {
 
 }  // namespace
 
-UserClient::UserClient(boost::asio::io_context& loop, const Options& options, HttpLoad& load,
+UserClient::UserClient(boost::asio::io_context& loop, const MemberOptions& member, HttpLoad& load,
                        const ClientMemory& memory, Lifetime lifetime)
-    : client(loop, options),
-      usage(load.shared->Get<UserUsage>(options.sign_in.user)),
-      scanners(std::make_shared<ScannerPool>(loop, options, memory, usage)),
+    : client(loop, member),
+      usage(load.shared->Get<UserUsage>(member.options.sign_in.user)),
+      scanners(std::make_shared<ScannerPool>(loop, member, memory, usage)),
       loop_(loop),
-      options_(options),
+      member_(member),
       load_(load),
       memory_(memory),
       charge_(memory.ChargeClient()),
@@ -37,7 +37,7 @@ std::shared_ptr<UserClient> UserClient::For(Lane lane) {
   if (!index || lifetime_ == Lifetime::kTemporary || serves_one_lane_) return shared_from_this();
   std::shared_ptr<UserClient>& other = lane_clients_.at(*index);
   if (other == nullptr) {
-    other = std::make_shared<UserClient>(loop_, options_, load_, memory_, lifetime_);
+    other = std::make_shared<UserClient>(loop_, member_, load_, memory_, lifetime_);
     other->on_denied = on_denied;
     other->serves_one_lane_ = true;
   }

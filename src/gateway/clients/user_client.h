@@ -10,7 +10,7 @@
 #include <memory>
 #include <string>
 
-#include "quorate/client.h"
+#include "client/member_client.h"
 #include "src/gateway/clients/read_identity.h"
 #include "src/gateway/clients/scanner_pool.h"
 #include "src/gateway/clients/user_usage.h"
@@ -26,7 +26,7 @@ class UserClient : public std::enable_shared_from_this<UserClient> {
   // A temporary client serves only the current requests, so it opens no session.
   enum class Lifetime : std::uint8_t { kTemporary, kPooled };
 
-  UserClient(boost::asio::io_context& loop, const Options& options, HttpLoad& load,
+  UserClient(boost::asio::io_context& loop, const MemberOptions& member, HttpLoad& load,
              const ClientMemory& memory, Lifetime lifetime);
 
   // The client for the calls of a lane. It is this one for small calls, and otherwise one with its
@@ -45,22 +45,22 @@ class UserClient : public std::enable_shared_from_this<UserClient> {
   std::shared_ptr<UserClient> successor() const { return successor_.lock(); }
 
   boost::asio::io_context& loop() const { return loop_; }
-  const Options& options() const { return options_; }
+  const MemberOptions& member_options() const { return member_; }
   HttpLoad& load() const { return load_; }
   const ClientMemory& memory() const { return memory_; }
   // Empty if the client connects as a member.
-  const std::string& name() const { return options_.sign_in.user; }
+  const std::string& name() const { return member_.options.sign_in.user; }
   // The nodes have accepted the user's password, or it needs none.
   bool is_verified() const {
-    return lifetime_ == Lifetime::kPooled || options_.sign_in.secret.empty();
+    return lifetime_ == Lifetime::kPooled || member_.options.sign_in.secret.empty();
   }
   bool is_temporary() const { return lifetime_ == Lifetime::kTemporary; }
   // This client's name in the nodes' logs.
-  const std::string& label() const { return options_.name; }
+  const std::string& label() const { return member_.options.name; }
 
   // Called when the cluster denies the user, for example after a password change.
   std::function<void()> on_denied;
-  Client client;
+  MemberClient client;
   const std::shared_ptr<UserUsage> usage;
   const std::shared_ptr<ScannerPool> scanners;
   KnownIdentity identity;                // for LocalReads
@@ -70,7 +70,7 @@ class UserClient : public std::enable_shared_from_this<UserClient> {
   void OpenSession();
 
   boost::asio::io_context& loop_;
-  const Options options_;
+  const MemberOptions member_;
   HttpLoad& load_;
   const ClientMemory memory_;
   const memory::Charge charge_;

@@ -22,7 +22,7 @@ bool NeedsLibrary(const AnyOptions& options) {
   if constexpr (requires { options.sla; }) {
     if (!options.sla.empty() || options.explain) return true;
   }
-  return options.level.local || options.kept_view != 0 || options.timeout.count() < 0 ||
+  return options.level.local || options.timeout.count() < 0 ||
          internal::Wrong(options.level).has_value();
 }
 

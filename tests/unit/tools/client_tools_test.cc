@@ -74,21 +74,21 @@ TEST(Output, CertificatesReadAsSentences) {
                           .applied_index = 1093,
                           .age = microseconds(117'100),
                           .basis = Basis::kAnchor};
-  EXPECT_EQ(Describe(certificate), "index 1093, term 7, node 3, at most 118 ms old (anchor)");
+  EXPECT_EQ(ToString(certificate), "index 1093, term 7, node 3, at most 118 ms old (anchor)");
   certificate.age = microseconds(0);
   certificate.basis = Basis::kReadIndex;
-  EXPECT_EQ(Describe(certificate),
+  EXPECT_EQ(ToString(certificate),
             "index 1093, term 7, node 3, current when asked (confirmed by a quorum)");
-  EXPECT_EQ(Describe(Certificate{.node = 1, .applied_index = 2}),
+  EXPECT_EQ(ToString(Certificate{.node = 1, .applied_index = 2}),
             "index 2, term 0, node 1, of unknown age");
   certificate.age = microseconds(9'010);
   certificate.basis = Basis::kAnchor;
   certificate.lag = 10;
-  EXPECT_EQ(Describe(certificate),
+  EXPECT_EQ(ToString(certificate),
             "index 1093, term 7, node 3, at most 9.1 ms old but for the last 10 entries (anchor)");
   certificate.lag = 1;
   certificate.basis = Basis::kNone;
-  EXPECT_EQ(Describe(certificate),
+  EXPECT_EQ(ToString(certificate),
             "index 1093, term 7, node 3, at most 9.1 ms old but for the last 1 entry (no bound "
             "known)");
 }
@@ -108,7 +108,7 @@ TEST(Output, AnSlaSaysWhichRungWasMetAndWhyNotTheOthers) {
   EXPECT_EQ(Describe(reply, sla),
             "index 1093, term 7, node 3, at most 118 ms old (anchor); rung 2 of 2, bounded:200ms; "
             "not strong: DEADLINE");
-  EXPECT_EQ(Describe(reply, {}), Describe(reply.certificate));
+  EXPECT_EQ(Describe(reply, {}), ToString(reply.certificate));
   Json json;
   AddReadReply(json, reply, sla);
   EXPECT_EQ(json.at("rung"), "bounded:200ms");

@@ -1,0 +1,23 @@
+#include "client/member_client.h"
+
+#include "client/call/call.h"
+#include "client/core/core.h"
+
+namespace quorate {
+
+MemberClient::MemberClient(boost::asio::io_context& loop, const MemberOptions& member)
+    : Client(loop, member.options) {
+  core_->SetTokenKey(member.token_key);
+}
+
+internal::CallPtr MemberClient::KeepingView(internal::CallPtr call, bool keeps_view) {
+  call->keeps_view = keeps_view;
+  return call;
+}
+
+internal::CallPtr MemberClient::InView(internal::CallPtr call, std::uint64_t kept_view) {
+  call->kept_view = kept_view;
+  return call;
+}
+
+}  // namespace quorate
