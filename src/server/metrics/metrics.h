@@ -100,7 +100,7 @@ struct Metrics {
   std::uint64_t deferred_writes = 0;
   std::uint64_t failed_comparisons = 0;  // the writes that had one
   ConflictTracker conflicts;             // since the last sample of the StatsHistory
-  std::uint64_t write_rows = 0;  // read or written by the writes that this node proposed
+  std::uint64_t write_rows = 0;          // read or written by the writes that this node proposed
   std::uint64_t max_idempotency_bytes = 0;
   // These four are copied from the state machine's counters.
   std::uint64_t expired_leases = 0;

@@ -32,10 +32,10 @@ struct MutationContext {
   std::uint64_t session = 0;   // the command's session, or 0
   std::uint64_t clock_us = 0;  // the cluster clock when the command is executed
   const HistoryStatus& history;
-  bool has_leases = false;       // any lease exists
-  std::uint64_t& copied_bytes;   // of values that never reach the key space, which counts the rest
+  bool has_leases = false;      // any lease exists
+  std::uint64_t& copied_bytes;  // of values that never reach the key space, which counts the rest
   FailedComparisonPtr& failed_comparison;
-  MeteredKeys* meter = nullptr;  // null if the command has no allowance
+  MeteredKeys* meter = nullptr;        // null if the command has no allowance
   std::uint64_t max_result_bytes = 0;  // 0: no limit
 
   // Removes the key's row in its lease before a put that need not read the record. It does so only
