@@ -68,7 +68,7 @@ std::string DescribeBlocker(const Json& record) {
 // Explains the stages whose names do not show the cause.
 void PrintCauses(const Json& record) {
   if (const double us = record.value("stages_us", Json::object()).value("stall", 0.0); us > 0) {
-    std::printf("  the node stood still for %s, and the request waited for up to that long\n",
+    std::printf("  the node stood still for %s, for all or part of which the request waited\n",
                 FormatMs(us).c_str());
   }
   if (const std::string blocker = DescribeBlocker(record); !blocker.empty()) {
@@ -125,11 +125,12 @@ void PrintConfirmation(const Json& record) {
 
 void PrintRequest(const Json& record, const std::vector<NodeDocument>& entries) {
   if (record.contains("asked_by")) return PrintConfirmation(record);
+  const std::string client = EscapedField(record, "client");
   std::string origin =
       record.contains("user") ? "of user " + EscapedField(record, "user") + " " : "";
   origin += record.contains("port")
                 ? "as a whole call on the " + EscapedField(record, "port") + " port of"
-                : "by " + EscapedField(record, "client") + ", " +
+                : "by " + (client.empty() ? "an unnamed client" : client) + ", " +
                       EscapedField(record, "consistency") + " through";
   std::printf("%s%s \"%s\" %s node %lu, answered at %s after %s%s\n",
               Colour(STDOUT_FILENO, "1").c_str(), EscapedField(record, "operation").c_str(),
@@ -250,7 +251,7 @@ ExitCode Trace(const Settings& settings, const RequestFilter& filter) {
   std::vector<Json> records = RecordsOf(documents);
   const bool all_failed = std::ranges::all_of(
       documents, [](const NodeDocument& node) { return node.document.is_null(); });
-  if (!settings.json || all_failed) PrintNodeErrors(documents);
+  PrintNodeErrors(documents);
   if (all_failed) return kExitCannotConnect;
   const bool is_restricted = IsRestricted(documents);
   if (request_id.empty() && !settings.json) {

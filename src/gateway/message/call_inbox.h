@@ -36,7 +36,7 @@ struct CallReport {
   ShortText traceparent{};
   Waits::Clock::time_point arrived{};
   Waits::Clock::time_point ended{};
-  Waits::Clock::time_point previous_ended{};  // the connection's latest reply before the arrival
+  Waits::Clock::time_point previous_ended{};  // the connection's last reply before its input
   Waits waits{};
   Outcome outcome = Outcome::kAnswered;
   bool is_open_ended = false;  // a lock or a stream, which lasts as long as clients make it

@@ -21,6 +21,8 @@ struct ConnectionUsage {
     std::size_t& expected = of_write ? expected_write_reply_bytes : expected_reply_bytes;
     expected = std::clamp(bytes, expected / 2, kMaxReplyBytes);
   }
+  // Call it when bytes have been read. All calls in them were sent before any later reply.
+  void OnInput() { replied_before_input = replied_at; }
 
   std::string user;  // empty unless access control identifies the caller
   std::size_t expected_reply_bytes = kFirstReplyBytes;
@@ -28,7 +30,8 @@ struct ConnectionUsage {
   std::size_t unsent_bytes = 0;                      // of all HTTP/2 streams
   std::chrono::steady_clock::time_point read_at;     // when an HTTP/1.x client last took output
   std::chrono::steady_clock::time_point replied_at;  // when its latest timed call ended
-  std::size_t keep_alives = 0;                       // of etcd leases, in flight
+  std::chrono::steady_clock::time_point replied_before_input;
+  std::size_t keep_alives = 0;  // of etcd leases, in flight
   RenewalPattern renewals;
 };
 

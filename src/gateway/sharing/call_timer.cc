@@ -21,7 +21,7 @@ void CallTimer::Start(CallInbox* inbox, std::string_view port, std::string_view 
 
 void CallTimer::SetCaller(const ConnectionUsage& usage) {
   report_.user.Assign(usage.user);
-  report_.previous_ended = usage.replied_at;
+  report_.previous_ended = usage.replied_before_input;
 }
 
 void CallTimer::SetSubject(std::string_view operation, std::string_view key) {

@@ -174,6 +174,7 @@ void HttpConnection::Read() {
                           [self = shared_from_this()](const error_code& error, std::size_t bytes) {
                             if (error) return self->Close();
                             self->parser_.Commit(bytes);
+                            self->request_.usage->OnInput();
                             self->may_be_http2_ ? self->DetectVersion() : self->Parse();
                           });
 }

@@ -119,6 +119,7 @@ void Http2Session::Close() {
 }
 
 bool Http2Session::Receive(std::string_view input) {
+  context_.usage->OnInput();
   if (context_.session == nullptr) return true;
   const auto* bytes = reinterpret_cast<const std::uint8_t*>(input.data());
   return nghttp2_session_mem_recv(context_.session, bytes, input.size()) >= 0;

@@ -93,7 +93,7 @@ void AddRejections(Families& all, const Metrics& metrics, const wire::NodeStatus
 void AddStages(Families& all, const Metrics& metrics) {
   MetricFamily& stages =
       Family(all, "quorate_request_stage_seconds",
-             "Seconds that requests spent in each consecutive stage on this node: gateway, "
+             "Seconds that requests spent in each consecutive stage on this node: stall, gateway, "
              "memory, global, queue, sync, quorum, confirm, apply, read and reply. Stages that "
              "took no time are omitted",
              MetricType::Histogram);

@@ -3,7 +3,6 @@
 #include <spdlog/fmt/fmt.h>
 
 #include "src/server/auth/authorizer.h"
-#include "src/server/net/connection.h"
 #include "src/server/protocol/errors.h"
 #include "src/server/rpc/reply_memory.h"
 #include "src/server/rpc/request_tracker.h"
@@ -38,11 +37,23 @@ void ObserveHandler::SendRequests(const RequestFilter& filter, const Request& re
     if (!filter.user.empty() && filter.user != client.user) {
       return deps_.requests.Deny(request, *access);
     }
+    if (!AdmitSearch(client.user, request.received)) {
+      return deps_.responder.Reject(
+          request, MakeError(wire::OVERLOADED,
+                             fmt::format("a user may search a node's traces {} times a second",
+                                         kMaxSearchesPerSecond)));
+    }
     viewer = client.user;
   }
-  // A search can take a millisecond, so the connection's next request waits for another pass.
-  if (client.connection != nullptr) client.connection->PauseReading();
   Send(request, [&] { return deps_.log.Describe(filter, viewer); });
+}
+
+bool ObserveHandler::AdmitSearch(const std::string& user, raft::Time now) {
+  if (now >= searches_since_ + std::chrono::seconds(1)) {
+    searches_.clear();
+    searches_since_ = now;
+  }
+  return ++searches_[user] <= kMaxSearchesPerSecond;
 }
 
 void ObserveHandler::Send(const Request& request,

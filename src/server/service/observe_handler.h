@@ -1,7 +1,9 @@
 // Returns a diagnostic document by name, such as recent requests or statistics (status/monitor.h).
 #pragma once
 
+#include <cstddef>
 #include <functional>
+#include <map>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -41,10 +43,16 @@ class ObserveHandler {
   void Handle(const wire::Frame& frame, Request request);
 
  private:
+  // A search can occupy the event loop for a millisecond. Administrators have no limit.
+  static constexpr std::size_t kMaxSearchesPerSecond = 20;
+
+  bool AdmitSearch(const std::string& user, raft::Time now);
   void SendRequests(const RequestFilter& filter, const Request& request);
   void Send(const Request& request, const std::function<std::optional<std::string>()>& build);
 
   const Deps deps_;
+  std::map<std::string, std::size_t> searches_;  // by user
+  raft::Time searches_since_{0};
 };
 
 }  // namespace quorate::server

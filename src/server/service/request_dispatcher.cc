@@ -17,6 +17,8 @@ namespace {
 
 // The limit on a client's unread replies while its account has no room for more.
 constexpr std::size_t kScarceOutputBytes = 4 << 10;
+// A client that sends its first request later than this has not waited with it during the stall.
+constexpr raft::Duration kMaxHandshakeAfterStall = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -69,20 +71,23 @@ Request RequestDispatcher::NewRequest(std::shared_ptr<Client> client,
   request.received = BootTime();
   request.deadline = request.received + limits_.default_deadline;
   request.bytes = frame.total_bytes;
-  if (const Stall& stall = stalls_.LatestAt(request.received);
-      stall.HasBacklogAt(request.received) && IsFirstReadAfter(stall, *request.client)) {
-    request.stages[Stage::kStall] = request.received - stall.began;
-  }
   return request;
 }
 
-// The first pass that reads from a connection takes what has arrived during the stall. Its later
-// requests were sent afterwards.
-bool RequestDispatcher::IsFirstReadAfter(const Stall& stall, Client& client) const {
+// Returns for how long a request that is read `now` may have waited because of a stall. The first
+// pass that reads from a connection takes what has arrived meanwhile, and its later requests were
+// sent afterwards. A connection that was opened during the stall needs its handshakes first.
+raft::Duration RequestDispatcher::UnreadTime(ClientConnection& client, raft::Time now) const {
+  const Stall& stall = stalls_.LatestAt(now);
+  if (now >= stall.ended + kMaxHandshakeAfterStall) return {};
+  const bool is_in_backlog = stall.HasBacklogAt(now) || (client.connected_at >= stall.began &&
+                                                         stall.HasBacklogAt(client.connected_at));
+  if (!is_in_backlog) return {};
   if (std::exchange(client.stall_ended, stall.ended) != stall.ended) {
     client.pass_after_stall = loop_.pass();
   }
-  return client.pass_after_stall == loop_.pass();
+  if (client.pass_after_stall != loop_.pass()) return {};
+  return std::min(now, stall.ended + Stall::kBacklogTime) - stall.began;
 }
 
 void RequestDispatcher::RejectForMemory(ClientConnection& client, const wire::Frame& frame) {
@@ -96,6 +101,7 @@ void RequestDispatcher::Dispatch(ClientConnection& client, const wire::Frame& fr
   // A handler may remove the client.
   const std::shared_ptr<ClientConnection> shared = client.shared_from_this();
   Request request = NewRequest(shared, frame);
+  request.stages[Stage::kStall] = UnreadTime(client, request.received);
   switch (frame.type) {
     case wire::FrameType::kWrite:
       components_.write.Handle(frame, std::move(request));

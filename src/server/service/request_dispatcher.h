@@ -14,7 +14,6 @@ class Loop;
 class StallMeter;
 struct ServiceComponents;
 struct ServiceLimits;
-struct Stall;
 
 // For the event loop's thread.
 class RequestDispatcher {
@@ -30,7 +29,7 @@ class RequestDispatcher {
 
  private:
   Request NewRequest(std::shared_ptr<Client> client, const wire::Frame& frame) const;
-  bool IsFirstReadAfter(const Stall& stall, Client& client) const;
+  raft::Duration UnreadTime(ClientConnection& client, raft::Time now) const;
   void AnswerPing(ClientConnection& client, const wire::Frame& frame);
   void DispatchAfterCatchUp(ClientConnection& client, const wire::Frame& frame);
   void Dispatch(ClientConnection& client, const wire::Frame& frame);

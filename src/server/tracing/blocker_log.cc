@@ -33,6 +33,7 @@ std::shared_ptr<const Blocker> NewBlocker(const Request& request, bool is_expens
               .user = std::string(TracedUser(request.client->user)),
               .client = request.client->name,
               .request_id = request.request_id,
+              .address = request.client->address,
               .key = request.key});
 }
 
@@ -50,6 +51,13 @@ bool Blocker::IsLike(const Blocker& other) const {
 bool Blocker::IsLike(const Request& request) const {
   return activity == request.operation->name && user == TracedUser(request.client->user) &&
          client == request.client->name;
+}
+
+// A gateway's connection has many callers.
+bool Blocker::IsFromSenderOf(const Request& request) const {
+  const Client& sender = *request.client;
+  if (address.empty()) return !user.empty() && user == sender.user;
+  return !sender.is_gateway && address == sender.address;
 }
 
 std::string Blocker::Describe() const {
@@ -137,8 +145,8 @@ void BlockerLog::OnEnded(std::uint64_t ticket, const Request* request, const Wor
   }
 }
 
-std::shared_ptr<const Blocker> BlockerLog::Find(const Request& request, raft::Duration wait,
-                                                bool includes_rests, raft::Time now) const {
+BlockerLog::Found BlockerLog::Find(const Request& request, raft::Duration wait, bool includes_rests,
+                                   raft::Time now) const {
   const raft::Duration max_rest = includes_rests ? OverrunShare::kMaxRest : raft::Duration(0);
   // Visits each blocker, with the part of the request's time that it can explain.
   const auto for_each = [&](const auto& visit) {
@@ -160,12 +168,13 @@ std::shared_ptr<const Blocker> BlockerLog::Find(const Request& request, raft::Du
     if (part > most) heaviest = &blocker;
     most = std::max(most, part);
   });
-  if (heaviest == nullptr) return nullptr;
+  if (heaviest == nullptr) return {};
   raft::Duration explained{0};
   for_each([&](const std::shared_ptr<const Blocker>& blocker, raft::Duration part) {
     if (blocker->IsLike(**heaviest)) explained += part;
   });
-  return explained >= wait / kMinWaitDivisor ? *heaviest : nullptr;
+  if (explained < wait / kMinWaitDivisor) return {};
+  return {.blocker = *heaviest, .delay = std::min(explained, wait)};
 }
 
 }  // namespace quorate::server

@@ -29,13 +29,16 @@ struct Blocker {
   // One request needed so much CPU time that a busy machine does not explain its duration.
   bool is_expensive = false;
   std::string user{};
-  std::string client{};  // these two are empty for a write that another node received
+  std::string client{};  // these three are empty for a write that another node received
   std::string request_id{};
+  std::string address{};  // of its connection
   KeyPrefix key{};
 
   // Whether it is the same kind of work from the same sender.
   bool IsLike(const Blocker& other) const;
   bool IsLike(const Request& request) const;
+  // Whether a request has waited behind its own caller's work, as far as this node can tell.
+  bool IsFromSenderOf(const Request& request) const;
   // "delete_range by user batch (request 7d2mx-6jq)". It has no key, so support bundles can keep
   // it.
   std::string Describe() const;
@@ -64,16 +67,21 @@ class BlockerLog {
   // After a change of leader, the end of a started write may never be reported.
   void ForgetStarted() { started_.clear(); }
 
-  // Returns the work that explains most of a wait of `request`, or null if none explains enough.
-  // `includes_rests` is for the write queue, which rests after expensive writes.
-  std::shared_ptr<const Blocker> Find(const Request& request, raft::Duration wait,
-                                      bool includes_rests, raft::Time now) const;
+  struct Found {
+    std::shared_ptr<const Blocker> blocker{};  // null if no work explains enough of the wait
+    raft::Duration delay{0};                   // the part that it, and work like it, explains
+  };
+  // Returns the work that explains most of a wait of `request`. `includes_rests` is for the write
+  // queue, which rests after expensive writes.
+  Found Find(const Request& request, raft::Duration wait, bool includes_rests,
+             raft::Time now) const;
 
  private:
   // Tells a request from all others, so that it never blocks itself.
   struct Origin {
     const Client* client = nullptr;
     std::uint64_t frame_id = 0;
+    raft::Time received{0};  // a new client may have the address of an earlier one
     bool operator==(const Origin&) const = default;
   };
   // One sender's work of one kind in a slice of time, represented by its longest piece.
@@ -92,7 +100,7 @@ class BlockerLog {
   };
 
   static Origin OriginOf(const Request& request) {
-    return {request.client.get(), request.frame_id};
+    return {request.client.get(), request.frame_id, request.received};
   }
   template <typename Source>
   void AddToSlice(const Source& source, const Origin& origin, const Work& work, raft::Time now);

@@ -106,9 +106,10 @@ bool RequestLog::IsSlow(const Request& request, raft::Duration took) {
   return slow_detectors_[IndexOf(operation)].ObserveIsSlow(took, deps_.limits.slow_request);
 }
 
-// Empty unless the request is a write.
-Milestones RequestLog::MilestonesOf(const Request& request) const {
+// Empty unless the request is a write. One that ends with OVERLOADED has never left its queue.
+Milestones RequestLog::MilestonesOf(const Request& request, const wire::Error* error) const {
   if (!IsWrite(*request.operation)) return {};
+  if (request.index == 0 && error != nullptr && error->code() == wire::OVERLOADED) return {};
   const Timeline& timeline = deps_.replica.timeline();
   return request.index != 0 ? timeline.ForIndex(request.index)
                             : timeline.ForWriteReceivedAt(
@@ -148,7 +149,7 @@ void RequestLog::RecordAt(raft::Time now, const Request& request, const wire::Er
   const Operation& operation = *request.operation;
   const bool timed_out = error != nullptr && now >= request.deadline;
   const bool rejected = error != nullptr && !timed_out;
-  const Milestones milestones = MilestonesOf(request);
+  const Milestones milestones = MilestonesOf(request, error);
   const Stages stages = CompletedStagesOf(request, milestones, now, stalled);
   const bool slow = !rejected && IsSlow(request, took - stages.planned);
   auto behind = took >= kMinExplainedWait ? FindBlocker(request, stages, now) : nullptr;
@@ -206,10 +207,11 @@ std::shared_ptr<const Blocker> RequestLog::FindBlocker(const Request& request, c
     return nullptr;
   }
   const BlockerLog& blockers = stage == Stage::kRead ? read_blockers_ : write_blockers_;
-  auto blocker = blockers.Find(request, wait, /*includes_rests=*/stage == Stage::kQueue, now);
-  if (blocker != nullptr && blocker->is_expensive && wait >= kMinReportedDelay &&
-      wait > top_load_.delays.longest && !blocker->IsLike(request)) {
-    top_load_.delays = {.blocker = blocker, .longest = wait};
+  const auto [blocker, delay] =
+      blockers.Find(request, wait, /*includes_rests=*/stage == Stage::kQueue, now);
+  if (blocker != nullptr && blocker->is_expensive && delay >= kMinReportedDelay &&
+      delay > top_load_.delays.longest && !blocker->IsFromSenderOf(request)) {
+    top_load_.delays = {.blocker = blocker, .longest = delay};
   }
   return blocker;
 }
@@ -251,7 +253,7 @@ void RequestLog::CollectGatewayCalls() {
 
 // Only the event loop measures its stalls. The gateways' threads are assumed to have stood still
 // too, unless one of them has read a call meanwhile. A connection that has had a reply since the
-// stall began has sent its next call afterwards.
+// stall began has sent its next input afterwards.
 void RequestLog::AddStall(GatewayCall& call, raft::Time ended, const Stall& stall) {
   const raft::Time arrived = ended - call.took;
   if (arrived > stall.began && arrived < stall.ended - Stall::kBacklogTime) {

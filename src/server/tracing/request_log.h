@@ -117,7 +117,7 @@ class RequestLog {
   void AddStall(GatewayCall& call, raft::Time ended, const Stall& stall);
   void RecordGatewayCall(GatewayCall call);
   bool IsSlow(const Request& request, raft::Duration took);
-  Milestones MilestonesOf(const Request& request) const;
+  Milestones MilestonesOf(const Request& request, const wire::Error* error) const;
   std::shared_ptr<const Blocker> FindBlocker(const Request& request, const Stages& stages,
                                              raft::Time now);
   void Sample(const Request& request, std::size_t bytes);

@@ -54,6 +54,7 @@ class Contention(unittest.TestCase):
             self.assertFalse(json.loads(reply.read()).get("succeeded"))
 
     def test_every_port_counts(self):
+        self.cluster.enable_history("")
         self.compete(b"k", writers=1, rounds=1)
         self.assertEqual(total(self.node, METRIC), 0)
         self.assertIsNone(self.race(b"k", 1, writers=1))

@@ -24,6 +24,7 @@ def merge(*files):
 class ChangingClocks(unittest.TestCase):
     def setUp(self):
         self.cluster = Cluster(3)
+        self.cluster.secure()  # for the changes of roles
         clocks.ClockJump.prepare(self.cluster)
         self.files = {node.id: self.cluster.directory / f"own{node.id}.log" for node in self.cluster}
         for node in self.cluster:

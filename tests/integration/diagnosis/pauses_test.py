@@ -1,6 +1,7 @@
 """A request that waits at a paused node is traced and logged as slow, on every port. Later requests are not."""
 
 import json
+import socket
 import time
 import unittest
 from contextlib import closing
@@ -21,6 +22,7 @@ def put(request_id):
     return wire.WRITE, wire.encode((1, 30_000), (2, request_id.encode())), wire.put_command(b"k", b"v")
 
 
+@unittest.skipUnless(simulated.ACTIVE, "durations can be compared only on virtual time")
 class Pauses(unittest.TestCase):
     def setUp(self):
         self.collector = self.enterContext(Collector())
@@ -55,8 +57,7 @@ class Pauses(unittest.TestCase):
         wait_until(lambda: {span, "stall"} <= names(), 30, lambda: f"only the spans {names()}")
 
     def assert_not_stalled(self, request_id):
-        if simulated.ACTIVE:  # a real machine may stall again at any time
-            self.assertEqual([one for one in self.records(request_id) if "stall" in one["stages_us"]], [])
+        self.assertEqual([one for one in self.records(request_id) if "stall" in one["stages_us"]], [])
 
     def test_the_native_port(self):
         with wire.Connection(self.node.address, 60) as connection:
@@ -68,6 +69,25 @@ class Pauses(unittest.TestCase):
             self.assert_stalled(request_id, "server.put")
         self.assert_not_stalled("before")
         self.assert_not_stalled("after")
+
+    def test_a_connection_whose_handshake_ends_well_after_the_pause(self):
+        sock = self.enterContext(self.during_a_pause(lambda: socket.create_connection(self.node.address, 60)))
+        time.sleep(0.2)
+        sock.sendall(wire.hello_frame())
+        sock.recv(4096)
+        kind, header, body = put("late")
+        sock.sendall(wire.frame(kind, 1, header, body))
+        sock.recv(4096)
+        self.assert_stalled("late", "server.put")
+
+    def test_pipelined_http_requests(self):
+        request = "PUT /v1/keys/k HTTP/1.1\r\nHost: localhost\r\nX-Request-Id: {}\r\nContent-Length: 1\r\n\r\nv"
+        with socket.create_connection((self.node.host, self.node.http_port), 60) as sock:
+            self.during_a_pause(lambda: sock.sendall((request.format("first") + request.format("second")).encode()))
+            replies = b""
+            while replies.count(b"HTTP/1.1 2") < 2:
+                replies += sock.recv(4096)
+        self.assert_stalled("second", "gateway.put")
 
     def call_around_a_pause(self, etcd, method, path, body=None):
         with closing(self.node.connection(60, etcd=etcd)) as connection:

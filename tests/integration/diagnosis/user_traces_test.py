@@ -107,6 +107,12 @@ class Neighbours(UserTest):
         self.assertEqual([one["key"] for one in self.traced(ADMIN, "--by", SHOP)], ["payroll"])
         self.cluster[1].wait_logged(f"request rejected.* user={SHOP} .* key=payroll ")
 
+    def test_a_user_cannot_keep_the_node_searching(self):
+        search = wire.OBSERVE, wire.encode((1, 60_000)), b"requests"
+        codes = [reply.code for reply in self.connect(SHOP).call_many([search] * 1000)]
+        self.assertEqual(set(codes), {wire.Code.OK, wire.Code.OVERLOADED})
+        self.assertTrue(all(reply.ok for reply in self.connect(ADMIN).call_many([search] * 100)))
+
     def test_a_wait_names_its_cause_to_those_who_may_see_it(self):
         connection, done = self.connect(SHOP), threading.Event()
 

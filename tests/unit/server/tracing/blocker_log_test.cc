@@ -27,7 +27,7 @@ class Blockers : public ::testing::Test {
   // The user behind which `request` has waited from its arrival until `now_ms`.
   std::string Behind(const Request& request, int now_ms, bool includes_rests = false) const {
     const raft::Time now = milliseconds(now_ms);
-    const auto blocker = log_.Find(request, now - request.received, includes_rests, now);
+    const auto blocker = log_.Find(request, now - request.received, includes_rests, now).blocker;
     return blocker == nullptr ? "nobody" : blocker->user;
   }
 
@@ -64,10 +64,27 @@ TEST_F(Blockers, AWriteThatStillRunsIsNamed) {
   EXPECT_EQ(Behind(From("shop", 3'001), 4'000), "nobody");
 }
 
+TEST_F(Blockers, TheDelayIsOnlyWhatTheBlockerExplains) {
+  Add(batch_, 100, 100);
+  const auto found = log_.Find(From("shop", 0), milliseconds(750), false, milliseconds(750));
+  EXPECT_EQ(found.delay, milliseconds(100));
+}
+
+TEST_F(Blockers, OnlyTheSameConnectionIsTheSameSender) {
+  batch_.client->address = "10.0.0.7:4000";
+  Add(batch_, 100, 100);
+  const Request other = From("batch", 0);
+  const auto blocker = log_.Find(other, milliseconds(100), false, milliseconds(100)).blocker;
+  EXPECT_FALSE(blocker->IsFromSenderOf(other));
+  EXPECT_TRUE(blocker->IsFromSenderOf(batch_));
+  batch_.client->is_gateway = true;
+  EXPECT_FALSE(blocker->IsFromSenderOf(batch_));
+}
+
 TEST_F(Blockers, OnlyCpuTimeMakesARequestExpensive) {
   const Request victim = From("shop", 0);
   const auto is_expensive = [&](int now_ms) {
-    return log_.Find(victim, milliseconds(100), false, milliseconds(now_ms))->is_expensive;
+    return log_.Find(victim, milliseconds(100), false, milliseconds(now_ms)).blocker->is_expensive;
   };
   log_.Add(batch_, {.took = milliseconds(200), .cpu = milliseconds(1)}, milliseconds(200));
   EXPECT_FALSE(is_expensive(200));
