@@ -179,7 +179,11 @@ bool HasHostName(const std::string& endpoints) {
 // A name leads to a lookup, which needs the pin. The destructor of a static client cannot set it,
 // because it runs inside dlclose().
 Options PinForHostNames(Options options) {
-  if (std::ranges::any_of(options.endpoints, HasHostName)) CodePin::Set();
+  const auto has_name = [](const auto& route) { return HasHostName(route.second); };
+  if (std::ranges::any_of(options.endpoints, HasHostName) ||
+      std::ranges::any_of(options.routes, has_name)) {
+    CodePin::Set();
+  }
   return options;
 }
 

@@ -20,7 +20,7 @@ class CodePin {
     set_ = true;
   }
 
-  // Leaves the pinning to the next client that is destroyed.
+  // Leaves the pinning to the next blocking call that ends, or client that is destroyed.
   static void Request() { requested_ = true; }
   static void SetIfRequested() {
     if (requested_) Set();

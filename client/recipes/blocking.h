@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "client/call/call.h"
+#include "client/common/code_pin.h"
 #include "client/core/core.h"
 #include "client/recipes/composed_operation.h"
 
@@ -36,7 +37,10 @@ struct Waiting {
   std::optional<T> Take(std::chrono::milliseconds time) {
     std::unique_lock lock(mutex);
     arrived.wait_for(lock, time, [this] { return value.has_value(); });
-    return std::move(value);
+    std::optional<T> taken = std::move(value);
+    lock.unlock();
+    CodePin::SetIfRequested();  // The call may have looked up a member's name.
+    return taken;
   }
 };
 

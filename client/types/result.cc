@@ -1,5 +1,7 @@
 #include "quorate/result.h"
 
+#include <ostream>
+
 #include "quorate/certificate.h"
 #include "quorate/explanation.h"
 #include "quorate/read.h"
@@ -164,6 +166,10 @@ Range Range::Prefix(StringViewArg prefix) {
     range.last.back() = static_cast<char>(static_cast<unsigned char>(range.last.back()) + 1);
   }
   return range;
+}
+
+std::ostream& operator<<(std::ostream& out, const internal::Printed& value) {
+  return out << value.text;
 }
 
 }  // namespace quorate

@@ -4,6 +4,7 @@
 #include <memory>
 #include <ostream>
 #include <set>
+#include <sstream>
 #include <type_traits>
 #include <utility>
 
@@ -314,7 +315,8 @@ requires std::is_enum_v<T> Own operator<<(std::ostream& out, T value);
 
 template <typename T>
 constexpr bool kUsesOwn =
-    std::is_same_v<Own, decltype(std::declval<std::ostream&>() << std::declval<T&>())>;
+    std::is_same_v<Own, decltype(std::declval<std::ostream&>() << std::declval<T&>())>&&
+        std::is_same_v<Own, decltype(std::declval<std::ostringstream&>() << std::declval<T&>())>;
 static_assert(kUsesOwn<quorate::Error> && kUsesOwn<quorate::Level> && kUsesOwn<quorate::ErrorCode>);
 
 }  // namespace compat_printing
@@ -327,6 +329,21 @@ struct std::formatter<quorate::Token> : std::formatter<std::string> {
 };
 
 namespace compat_printing {
+
+// The fields of a put can still be assigned as strings are.
+void Assign(quorate::RangePut& put, const std::string& text) {
+  struct Convertible {
+    operator std::string() const;  // NOLINT(google-explicit-constructor)
+  };
+  put.key = text;
+  put.key = "k";
+  put.key = std::string_view(text);
+  put.value = {text.data(), text.size()};
+  put.value = {};
+  put.value = put.key;
+  static_assert(std::is_assignable_v<decltype((put.key)), Convertible>);
+  static_assert(!std::is_assignable_v<decltype((put.key)), int>);
+}
 
 std::string Print(std::ostream& out, const quorate::ReadReply& reply) {
   const quorate::Result<quorate::Options> options = quorate::Options::FromEnvironment();

@@ -1,12 +1,13 @@
 // Streams and std::format print errors, levels, tokens and certificates as ToString() does.
 //
-// These templates are as general as possible, so a program's own operator<< or std::formatter for
-// one of the types takes precedence.
+// The operator needs a conversion and the formatter is as general as possible, so a program's own
+// operator<< or std::formatter for one of the types takes precedence.
 #pragma once
 
 #include <concepts>
 #include <cstdint>
 #include <iosfwd>
+#include <string>
 #include <string_view>
 #include <type_traits>
 #include <vector>
@@ -40,13 +41,15 @@ template <typename T>
 concept Printable = OneOf<T, Error, ErrorCode, ErrorClass, Level, std::vector<Rung>, Token,
                           Certificate, Basis, Decision, MemberRole>;
 
+struct Printed {
+  template <Printable T>
+  Printed(const T& value) : text(ToString(value)) {}  // NOLINT(google-explicit-constructor)
+  std::string text;  // as ToString() returns it
+};
+
 }  // namespace internal
 
-template <internal::Printable T, std::derived_from<std::ostream> Stream>
-Stream& operator<<(Stream& out, const T& value) {
-  out << ToString(value);
-  return out;
-}
+std::ostream& operator<<(std::ostream& out, const internal::Printed& value);
 
 }  // namespace quorate
 

@@ -22,6 +22,12 @@ template <typename T, typename Text>
 concept ObjectConvertibleTo = std::is_class_v<std::remove_reference_t<T>> &&
     std::is_convertible_v<T, Text> && !std::is_convertible_v<T, AnyDerived<Text>>;
 
+// std::string would take a number as one character.
+template <typename T>
+concept AssignableToString =
+    std::is_assignable_v<std::string&, T> && !std::is_arithmetic_v<std::remove_cvref_t<T>> &&
+    !std::is_null_pointer_v<std::remove_cvref_t<T>>;
+
 }  // namespace internal
 
 // Compilers quote the line of a deleted constructor, so its comment is the error message.
@@ -45,7 +51,6 @@ class StringViewArg : public std::string_view {
 class StringArg : public std::string {
  public:
   using std::string::basic_string;
-  using std::string::operator=;
   StringArg() = default;
   template <internal::ObjectConvertibleTo<std::string> T>
   StringArg(T&& text) : std::string(Convert(std::forward<T>(text))) {}
@@ -53,6 +58,12 @@ class StringArg : public std::string {
   template <std::integral Number>
   StringArg(Number) = delete;          // keys and values are strings: use std::to_string()
   StringArg(std::nullptr_t) = delete;  // keys and values are strings: use "" for an empty one
+
+  template <internal::AssignableToString T>
+  StringArg& operator=(T&& text) {
+    std::string::operator=(std::forward<T>(text));
+    return *this;
+  }
 
  private:
   static std::string Convert(std::string text) { return text; }

@@ -129,7 +129,7 @@ struct TransactOptions {
     return cancellation = value, *this;
   }
   TransactOptions& Traceparent(std::string_view value) { return traceparent = value, *this; }
-  TransactOptions& IdempotencyKey(std::string_view value) { return idempotency_key = value, *this; }
+  TransactOptions& IdempotencyKey(StringViewArg value) { return idempotency_key = value, *this; }
 };
 
 struct TransactReply {

@@ -85,7 +85,10 @@ std::uint64_t ChargedResponseBytes(std::uint64_t total, const storage::HeldRespo
 
 bool MayGrowDatabase(const wire::Command& command, const storage::HistoryStatus& history,
                      const ReserveUse& use) {
-  if (command.has_idempotency() && use.grown_bytes > use.reserve_bytes) return true;
+  const bool only_checks_key =
+      command.idempotency().commit_only() && command.range_transaction().then().empty();
+  if (command.has_idempotency() && !only_checks_key && use.grown_bytes > use.reserve_bytes)
+    return true;
   return AddsData(command, history, use) || KeepsTooManyResponses(command, use);
 }
 
