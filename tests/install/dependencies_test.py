@@ -90,7 +90,7 @@ target_link_libraries({name} INTERFACE {links})
     def macros(self, target: str, *headers: str) -> dict[str, str]:
         """Returns the macros of a file of this target that includes the headers."""
         entries = json.loads((self.build / "compile_commands.json").read_text("utf-8"))
-        words = shlex.split(next(entry["command"] for entry in entries if f"/{target}.dir/" in entry["output"]))
+        words = shlex.split(next(entry["command"] for entry in entries if f"/{target}.dir/" in entry["command"]))
         flags = [word for word in words[: words.index("-o")] if not word.startswith(("-M", "-fmodule", "-fdeps"))]
         source = "".join(f"#include <{header}>\n" for header in headers)
         output = subprocess.check_output([*flags, "-E", "-dM", "-x", "c++", "-"], input=source, text=True)

@@ -95,7 +95,8 @@ def check() -> None:
 
     step("grpc: the installed library beside gRPC")
     prefixes = f"-DCMAKE_PREFIX_PATH={conda_prefix};{ENVIRONMENT}"
-    build_and_run("grpc", "-DGRPC=ON", prefixes, output=f"before\n{README_OUTPUT}after\n")
+    # Without NDEBUG, gRPC's headers need a function that conda-forge's Abseil lacks.
+    build_and_run("grpc", "-DGRPC=ON", "-DCMAKE_CXX_FLAGS=-DNDEBUG", prefixes, output=f"before\n{README_OUTPUT}after\n")
     expect_condas_libraries("grpc")
     expect_rejection(system_prefix)
 
