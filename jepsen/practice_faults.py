@@ -11,6 +11,7 @@ import time
 from typing import Callable, Iterator, Sequence
 
 import nemesis
+import wire
 from cluster import BIN, Cluster, ClusterError, Node, free_ports, tls_environment
 from nemesis.clocks import offset
 from processes import DIE_WITH_PARENT, spawn
@@ -141,30 +142,36 @@ def large_values(cluster: Cluster, _: Node, __: Node) -> set[int]:
     return set()
 
 
-def repeat_transaction(cluster: Cluster, user: str, operations: list[str], deadline: str, pause: float) -> None:
-    """Runs `quorate txn` as the user until the cluster stops, with a pause of that many seconds between two."""
-    text = shlex.quote("\n".join(["then", *operations]))
-    cli = shlex.join([str(BIN / "quorate"), "--endpoints", cluster.endpoints(), "--deadline", deadline, "txn", "-"])
-    start_process(
-        cluster, [*DIE_WITH_PARENT, "sh", "-c", f"while :; do echo {text} | {cli}; sleep {pause}; done"], user
-    )
+def repeat_commands(cluster: Cluster, user: str, commands: str) -> None:
+    """Runs shell commands as the user until the cluster stops. They call the CLI as `quorate`."""
+    cli = shlex.join([str(BIN / "quorate"), "--endpoints", cluster.endpoints()])
+    script = f'quorate() {{ {cli} "$@"; }}; while :; do {commands}; done'
+    start_process(cluster, [*DIE_WITH_PARENT, "sh", "-c", script], user)
 
 
 def user_timeouts(cluster: Cluster, _: Node, __: Node) -> set[int]:
-    """Both users sort a range in a transaction. Such writes take turns, and only one user has a short deadline."""
-    for user, keys in (("reports", 90_000), ("shop", 20_000)):
-        start_cli(
-            cluster, "bench", "--prefix", f"{user}/", "--keys", str(keys), "--preload", "--duration", "1ms"
-        ).wait()
-    for user, deadline, pause in (("reports", "1m", 0.0), ("shop", "250ms", 0.3)):
-        latest = f"get --prefix {user}/ --sort-by index --descending --limit 10"
-        repeat_transaction(cluster, user, [latest, f"incr {user}/runs"], deadline, pause)
+    """Another user keeps replacing a large range. Every write waits for its delete, but only shop's deadline is short."""
+    rows = cluster.directory / "report.tsv"
+    rows.write_text("".join(f"reports/{number:05}/{'row' * 30}\t1\n" for number in range(95_000)), encoding="ascii")
+    cluster.enable_history("reports/", retention="1m")
+    replace = f"quorate import {shlex.quote(str(rows))}; quorate --deadline 1m del --prefix reports/"
+    repeat_commands(cluster, "reports", f"{replace}; sleep 3")
+    repeat_commands(cluster, "shop", "quorate --deadline 120ms put shop/cart 1; sleep 0.05")
     return set()
 
 
 def contention(cluster: Cluster, _: Node, __: Node) -> set[int]:
-    load = ("--workload", "ycsb-f", "--prefix", "stock/", "--keys", "1", "--clients", "64")
-    start_cli(cluster, "bench", *load, "--duration", "1h")
+    """In each round, 32 writers have read the same revision, and only one of them can replace it."""
+
+    def compete() -> None:
+        leader = cluster.leader_id()
+        if not leader:
+            return
+        with contextlib.suppress(wire.NotSent, wire.Lost), wire.Connection(cluster[leader].address) as connection:
+            command = wire.compare_command(b"stock/apples", b"1", connection.get(b"stock/apples").mod_index)
+            connection.call_many([(wire.WRITE, b"", command)] * 32)
+
+    repeat(cluster, 0.05, compete)
     return set()
 
 
@@ -273,7 +280,7 @@ FAULTS = {
         "a client scans all keys repeatedly", huge_scan, ("HUGE SCAN",), ("LARGE VALUES", "HOT CLIENT"), "load"
     ),
     "user-timeouts": Fault(
-        "the transactions of the user shop time out, and nobody else has errors",
+        "some writes of the user shop time out, and nobody else has errors",
         user_timeouts,
         ("DELAYS OTHERS",),
         ("LARGE VALUES", "HOT CLIENT"),

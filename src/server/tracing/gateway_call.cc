@@ -5,6 +5,7 @@
 
 #include "base/assert.h"
 #include "src/server/protocol/errors.h"
+#include "src/server/util/stall_meter.h"
 
 namespace quorate::server {
 namespace {
@@ -45,7 +46,8 @@ void GatewayCall::AddStall(raft::Duration unread, raft::Duration interrupted) {
 
 bool GatewayCall::IsSlow(raft::Duration threshold, bool is_default) const {
   if (waited() >= threshold) return true;
-  return !is_default && took >= threshold && stages[Stage::kServe] < threshold;
+  if (is_default) return stages[Stage::kStall] >= Stall::kMinLength;
+  return took >= threshold && stages[Stage::kServe] < threshold;
 }
 
 bool GatewayCall::FailedWaiting() const {

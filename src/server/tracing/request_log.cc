@@ -99,11 +99,14 @@ RequestLog::RequestLog(const Deps& deps)
   direct_request_.client = std::make_shared<DirectReadClient>();
 }
 
-// Rejected requests are not passed here: they are fast, and would distort the usual latency.
-bool RequestLog::IsSlow(const Request& request, raft::Duration took) {
+// Rejected requests are not passed here: they are fast, and would distort the usual latency. So
+// would a stall, which makes any request slow unless the operator has set a threshold.
+bool RequestLog::IsSlow(const Request& request, raft::Duration took, raft::Duration stalled) {
   const Operation& operation = *request.operation;
   if (operation.kind == Operation::Kind::kOther) return false;
-  return slow_detectors_[IndexOf(operation)].ObserveIsSlow(took, deps_.limits.slow_request);
+  const std::optional<raft::Duration>& threshold = deps_.limits.slow_request;
+  return slow_detectors_[IndexOf(operation)].ObserveIsSlow(took - stalled, threshold) ||
+         (threshold ? took >= *threshold : stalled >= Stall::kMinLength);
 }
 
 // Empty unless the request is a write. One that ends with OVERLOADED has never left its queue.
@@ -151,7 +154,7 @@ void RequestLog::RecordAt(raft::Time now, const Request& request, const wire::Er
   const bool rejected = error != nullptr && !timed_out;
   const Milestones milestones = MilestonesOf(request, error);
   const Stages stages = CompletedStagesOf(request, milestones, now, stalled);
-  const bool slow = !rejected && IsSlow(request, took - stages.planned);
+  const bool slow = !rejected && IsSlow(request, took - stages.planned, stages[Stage::kStall]);
   auto behind = took >= kMinExplainedWait ? FindBlocker(request, stages, now) : nullptr;
 
   Sample(request, request.bytes + reply_bytes);

@@ -116,7 +116,7 @@ class RequestLog {
   void RecordDirectRead(const DirectRead& read);
   void AddStall(GatewayCall& call, raft::Time ended, const Stall& stall);
   void RecordGatewayCall(GatewayCall call);
-  bool IsSlow(const Request& request, raft::Duration took);
+  bool IsSlow(const Request& request, raft::Duration took, raft::Duration stalled);
   Milestones MilestonesOf(const Request& request, const wire::Error* error) const;
   std::shared_ptr<const Blocker> FindBlocker(const Request& request, const Stages& stages,
                                              raft::Time now);
