@@ -40,6 +40,7 @@ def start_process(cluster: Cluster, command: list[str], user: str = "") -> subpr
     def end() -> None:
         with contextlib.suppress(ProcessLookupError):
             os.killpg(process.pid, signal.SIGKILL)
+        process.kill()  # in a simulation, it has no group of its own
         process.wait()
 
     cluster.at_stop.append(end)
