@@ -5,15 +5,9 @@
 #include <cstdint>
 #include <string>
 
-#include "client/common/address.h"
 #include "client/common/shell_word.h"
 
 namespace quorate {
-
-// Judges by the text alone, so it serves for advice, and never for a permission.
-inline bool LooksLikeLoopback(const HostPort& address) {
-  return address.host.starts_with("127.") || address.host == "::1" || address.host == "localhost";
-}
 
 // A voter that is being moved does not count as available, so one of two needs --force.
 inline std::string MemberMoveCommand(std::uint64_t member, const std::string& address,

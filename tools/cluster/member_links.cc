@@ -3,7 +3,7 @@
 #include "client/common/address.h"
 #include "src/diagnosis/node_history.h"
 #include "src/format/escape.h"
-#include "src/format/member_move.h"
+#include "src/format/loopback.h"
 
 namespace quorate::tools {
 namespace {
@@ -34,7 +34,7 @@ std::map<std::uint64_t, std::string> FetchAddressCorrections(Client& client, con
   const HostPort joining_address = ParseHostPort(joining.address).value_or(HostPort());
   for (const MemberInfo& asked : list.members) {
     const HostPort address = ParseHostPort(asked.address).value_or(HostPort());
-    if (LooksLikeLoopback(address) && !LooksLikeLoopback(joining_address)) {
+    if (IsLoopback(address) && !IsLoopback(joining_address)) {
       corrections.try_emplace(asked.id, "HOST:" + std::to_string(address.port));
     }
     if (asked.id == joining.id || asked.client_address.empty()) continue;

@@ -4,6 +4,7 @@
 
 #include "client/common/shell_word.h"
 #include "src/flags/environment.h"
+#include "src/format/loopback.h"
 
 namespace quorate::server {
 namespace {

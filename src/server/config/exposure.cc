@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "src/format/member_move.h"
+#include "src/format/loopback.h"
 #include "src/server/config/options.h"
 #include "src/server/util/logger.h"
 #include "storage/state/access/access_control.h"
@@ -43,7 +43,7 @@ Exposure Exposure::After(const ServerOptions& options) const {
   return {options, [this](Port /*port*/, const HostPort& address) {
             const auto bound = std::ranges::find_if(
                 ports_, [&](const Entry& entry) { return entry.address.host == address.host; });
-            return bound != ports_.end() ? bound->reachable : !LooksLikeLoopback(address);
+            return bound != ports_.end() ? bound->reachable : !IsLoopback(address);
           }};
 }
 

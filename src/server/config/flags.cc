@@ -9,6 +9,7 @@
 #include "client/common/utf8.h"
 #include "client/common/validation.h"
 #include "raft/membership.h"
+#include "src/format/loopback.h"
 #include "src/server/config/memory_flags.h"
 
 namespace quorate::server {
@@ -272,12 +273,6 @@ Parsed<ServerOptions> BuildOptions(const Flags& flags,
   CompleteTuning(flags, errors, options);
   if (!errors.first().empty()) return tl::make_unexpected(errors.first());
   return options;
-}
-
-bool IsLoopback(const HostPort& address) {
-  boost::system::error_code not_an_address;
-  const auto parsed = boost::asio::ip::make_address(address.host, not_an_address);
-  return not_an_address ? address.host == "localhost" : parsed.is_loopback();
 }
 
 // A default is accepted, because --print-config writes every setting.

@@ -28,9 +28,6 @@ struct Flags {
 Parsed<ServerOptions> BuildOptions(const Flags& flags,
                                    const std::function<std::string(const std::string&)>& source);
 
-// Judges only the text, and resolves no name.
-bool IsLoopback(const HostPort& address);
-
 // The flags that are set but have no effect without --etcd-addr.
 std::vector<std::string> UnusedEtcdFlags(const ServerOptions& options);
 

@@ -3,6 +3,8 @@
 #include <string>
 #include <utility>
 
+#include "src/format/loopback.h"
+
 namespace quorate::server {
 namespace {
 
@@ -10,10 +12,7 @@ namespace {
 // bound there, and without this warning each side would log only that the other does not respond.
 void WarnIfNameIsLoopback(const HostPort& address, const std::string& flag,
                           const Listener& listener, const Logger& log) {
-  boost::system::error_code not_numeric;
-  boost::asio::ip::make_address(address.host, not_numeric);
-  const bool intended = !not_numeric || address.host.find("localhost") != std::string::npos;
-  if (intended || !listener.IsLoopbackOnly()) return;
+  if (IsLoopback(address) || !listener.IsLoopbackOnly()) return;
   std::string instead = fmt::format("{} [::]:{}", flag, address.port);
   if (flag == "--client-addr") instead += " --advertise-client-addr " + address.ToString();
   log.Warn(
