@@ -160,16 +160,17 @@ bool DatabaseRepair::RebuildLacksSpace() const {
   return rebuild_error_ && rebuild_error_->code == storage::ErrorCode::kNoSpace;
 }
 
+// The new database is about as large as the old one, which stays in use meanwhile.
+std::uint64_t DatabaseRepair::SpaceFor(std::uint64_t least_bytes) const {
+  return std::max(deps_.disk.usage().database_bytes, least_bytes) + deps_.disk.FreeBytesNeeded();
+}
+
 // A replay passes through every earlier size of the database, which can approach that of the log.
 std::uint64_t DatabaseRepair::NeededBytes() const {
-  const DiskUsage& usage = deps_.disk.usage();
-  std::uint64_t bytes = usage.database_bytes;
-  if (LacksSpace()) {
-    bytes = std::max(bytes, deps_.receiver.needed_bytes());
-  } else if (RebuildLacksSpace()) {
-    bytes = std::max({bytes, usage.log.disk_bytes, FreeBytesForRetry(free_before_rebuild_)});
-  }
-  return bytes + deps_.disk.FreeBytesNeeded();
+  if (LacksSpace()) return SpaceFor(deps_.receiver.needed_bytes());
+  if (!RebuildLacksSpace()) return SpaceFor(0);
+  return SpaceFor(
+      std::max(deps_.disk.usage().log.disk_bytes, FreeBytesForRetry(free_before_rebuild_)));
 }
 
 bool DatabaseRepair::StillLacksSpace() const {
@@ -195,9 +196,7 @@ RepairStatus DatabaseRepair::status() const {
 }
 
 bool DatabaseRepair::HasSpace() const {
-  const DiskUsage& usage = deps_.disk.usage();
-  return !deps_.disk.full() &&
-         usage.free_bytes > usage.database_bytes + deps_.disk.FreeBytesNeeded();
+  return !deps_.disk.full() && deps_.disk.usage().free_bytes > SpaceFor(0);
 }
 
 bool DatabaseRepair::HasCompleteLog() const {

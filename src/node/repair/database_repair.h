@@ -99,6 +99,7 @@ class DatabaseRepair {
   bool MayStart(raft::Time now) const;
   bool HasSpace() const;
   bool RebuildLacksSpace() const;
+  std::uint64_t SpaceFor(std::uint64_t least_bytes) const;
   std::uint64_t NeededBytes() const;
   RepairStatus::Step CurrentStep() const;
   bool HasCompleteLog() const;
