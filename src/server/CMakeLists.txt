@@ -45,7 +45,7 @@ quorate_library(quorate_server
   clients/client_acceptor.cc clients/client_connection.cc clients/client_registry.cc clients/memory_reclaimer.cc
   clients/connection_log.cc
   config/command_line.cc config/descriptor_plan.cc config/dev_mode.cc config/etcd_hints.cc config/flags.cc config/memory_flags.cc
-  config/exposure.cc config/gateway_threads.cc config/memory_limit.cc config/options.cc
+  config/declaration.cc config/exposure.cc config/gateway_threads.cc config/memory_limit.cc config/options.cc
   http/handshake_queue.cc http/http_connection.cc http/http_router.cc http/http_server.cc http/overview_feed.cc
   http/connection_shares.cc http/connection_table.cc http/http_thread.cc http/reply_format.cc http/request_parser.cc
   http2/grpc_call.cc http2/grpc_format.cc http2/header_block.cc http2/http2_connection.cc http2/plain_request.cc

@@ -5,6 +5,7 @@
 //   command_line.h   binds each flag to its option, and reads their three sources
 //   flags.h          the checks across flags, and the options that follow from others
 //   exposure.h       the rule that keeps the ports closed to other machines
+//   declaration.h    the flags, with their limits and help texts
 //   dev_mode.h       the defaults of --dev
 //   etcd_hints.h     names the equivalents of etcd's flags and variables
 //   memory_flags.h   divides --memory, whose default follows from memory_limit.h
