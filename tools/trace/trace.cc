@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/common/user_name.h"
 #include "src/format/request_filter.h"
 #include "src/format/request_groups.h"
 #include "tools/common/command.h"
@@ -305,6 +306,11 @@ Command AddTrace(Syntax app) {
               "recent slow, timed-out and rejected requests, one row per request id")
           .NotInConfig();
   trace.Option("--by", arguments->filter.user, "List only the requests of this user")
+      .Check(
+          [](const std::string& user) {
+            return IsValidUserName(user) ? "" : std::string(kUserNameRule);
+          },
+          "USER")
       .Excludes(request)
       .NotInConfig();
   trace

@@ -63,6 +63,7 @@ MEANINGS = {
         "quorate export": "prefix",
         "quorate history on": "prefix",
         "quorate scan": "prefix from to",
+        "quorate trace": "prefix",
         "quorate watch": "prefix from-key to",
         "quorate-inspect log": "entries",
     },
