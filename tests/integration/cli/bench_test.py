@@ -157,7 +157,8 @@ class SmallRows(unittest.TestCase):
         self.assertEqual([line[1] for line in lines if all(line[:7])], list(CEILING_CASES))
 
     def test_puts_over_many_keys_are_published(self):
-        with mock.patch("perf.many_keys_row.KEYS", 100_000):
+        # The row fails unless a put completes within its time, which takes long on a busy machine.
+        with mock.patch("perf.many_keys_row.KEYS", 100_000), mock.patch.object(self.options, "seconds", 3):
             [(workload, _)] = published.measured(self.measure(ManyKeys))
         self.assertTrue(workload.headline)
 
