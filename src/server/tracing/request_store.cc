@@ -80,7 +80,8 @@ nlohmann::ordered_json ListWithoutRetries(const std::vector<const RequestRecord*
 // An owner that has its equal share makes room itself, which saves the search for the largest one.
 RequestStore::Owners::iterator RequestStore::OwnerToEvict(const std::string& adding) {
   const auto own = owners_.find(adding);
-  if (own != owners_.end() && own->second.size() > kMaxNotable / owners_.size()) return own;
+  const std::size_t share = std::max<std::size_t>(kMaxNotable / owners_.size(), 1);
+  if (own != owners_.end() && own->second.size() > share) return own;
   return std::ranges::max_element(owners_, {}, [](const Owners::value_type& owner) {
     return std::pair(owner.second.size(), ~owner.second.front().number);  // then the oldest
   });

@@ -40,12 +40,13 @@ TEST_F(Blockers, TheHeaviestWorkDuringTheWaitIsNamed) {
   const Request light = From("light", 0);
   Add(earlier, 900, 1'000);
   Add(light, 1, 5'400);
-  Add(batch_, 400, 5'500);
+  const Request heavy = From("batch", 5'000);
+  Add(heavy, 400, 5'500);
   Add(light, 1, 5'510);
   EXPECT_EQ(Behind(From("shop", 5'000), 5'530), "batch");
   EXPECT_EQ(Behind(From("shop", 5'505), 5'600), "nobody") << "1 ms does not explain 95 ms";
   EXPECT_EQ(Behind(From("shop", 5'505), 5'600, /*includes_rests=*/true), "batch");
-  EXPECT_EQ(Behind(batch_, 5'530), "nobody") << "a request does not wait behind itself";
+  EXPECT_EQ(Behind(heavy, 5'530), "nobody") << "a request does not wait behind itself";
 }
 
 TEST_F(Blockers, SmallWorkAddsUpAmongManySenders) {
