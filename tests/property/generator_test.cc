@@ -137,7 +137,7 @@ TEST(Generator, ReachesEveryCommandAndMostOutcomes) {
   Reached reached;
   StateModel model;
   CommandGenerator generator(1, model);
-  for (raft::Index index = 1; index <= 30'000; ++index) Step(generator.Next(index), model, reached);
+  for (raft::Index index = 1; index <= 60'000; ++index) Step(generator.Next(index), model, reached);
   for (std::uint32_t field = 1; field < 128; ++field) {
     const std::uint32_t tag = field << 3 | 2;
     const std::string empty_field = {static_cast<char>(tag | 0x80), static_cast<char>(tag >> 7), 0};

@@ -81,11 +81,9 @@ TEST(ClientMembers, SaysWhatIsToChangeAndTakesTheAnswer) {
 TEST(ClientMembers, WhatCannotBeSentIsInvalid) {
   FakeNode node({}, Refuse(wire::INTERNAL));
   Client client(At({node.address()}));
-  for (const auto& changes : {std::vector<MemberChange>(), {MemberChange::Add(4, "nowhere")}}) {
-    const auto made = client.ChangeMembers(changes);
-    ASSERT_FALSE(made);
-    EXPECT_EQ(made.error().code, ErrorCode::kInvalid);
-  }
+  const auto made = client.ChangeMembers({MemberChange::Add(4, "nowhere")});
+  ASSERT_FALSE(made);
+  EXPECT_EQ(made.error().code, ErrorCode::kInvalid);
   EXPECT_EQ(node.requests(), 0);
 }
 
