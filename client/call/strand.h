@@ -23,8 +23,6 @@ class Strand {
   explicit Strand(boost::asio::io_context& loop);
 
   boost::asio::io_context& loop() const { return *loop_; }
-  // See DeclareSingleThreaded().
-  bool is_single_threaded() const { return state_ == nullptr; }
   // For timers and sockets, whose handlers then run on the strand.
   boost::asio::any_io_executor executor() const;
   // If true, this thread is on the strand and may skip Dispatch(). The check takes no lock.

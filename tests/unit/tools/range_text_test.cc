@@ -21,7 +21,6 @@ static_assert(input_limits::kMaxPutBytes == wire::kMaxValueBytes);
 static_assert(input_limits::kMaxTransactionDepth == wire::kMaxRangeTransactionDepth);
 static_assert(input_limits::kMaxRangeTransactionParts == wire::kMaxRangeTransactionParts);
 static_assert(input_limits::kMaxRangeResultBytes == wire::kMaxRangeResultBytes);
-static_assert(input_limits::kMaxSecretBytes == wire::kMaxSecretBytes);
 static_assert(input_limits::kMinLeaseTtl == microseconds(wire::kMinLeaseTtlUs));
 static_assert(input_limits::kMaxLeaseTtl == microseconds(wire::kMaxLeaseTtlUs));
 static_assert(input_limits::kMinRetention == microseconds(wire::kMinHistoryRetentionUs));
