@@ -8,6 +8,7 @@
 
 #include "client/call/commands.h"
 #include "client/call/plain_transaction.h"
+#include "client/common/invariant.h"
 #include "client/common/situation.h"
 #include "client/core/explain.h"
 
@@ -26,6 +27,11 @@ Validation<ErrorPtr> ValidateCursor(const Cursor& cursor, const Node& node) {
   if (page != nullptr) return {};
   return Rejected(MakeError(ErrorCode::kCursorExpired, ErrorClass::kFinal,
                             "the scan cursor was already used, or has expired: restart the scan"));
+}
+
+bool HasAttemptAt(const Call& call, const Node& node) {
+  const auto is_there = [&node](const CallAttempt& attempt) { return attempt.node == &node; };
+  return call.attempts.Find(is_there) != nullptr;
 }
 
 }  // namespace
@@ -59,6 +65,10 @@ milliseconds TimeoutForNode(const Call& call, const Node& node, TimePoint now) {
 }
 
 CallAttempt& PrepareAttempt(Call& call, Node& node, TimePoint now) {
+  QUORATE_CLIENT_ASSERT(!call.in_flight() || call.route.raced_from != nullptr,
+                        "only a race has several attempts");
+  QUORATE_CLIENT_ASSERT(!HasAttemptAt(call, node),
+                        "a call has at most one attempt on each connection");
   ++call.route.attempts;
   CallAttempt& attempt = call.attempts.Add(call);
   attempt.node = &node;

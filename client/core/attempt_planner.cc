@@ -4,6 +4,7 @@
 #include <optional>
 #include <variant>
 
+#include "client/common/invariant.h"
 #include "client/common/situation.h"
 #include "client/core/attempt.h"
 #include "client/core/leader_inquiry.h"
@@ -69,6 +70,9 @@ bool HasSubstitute(const Node& node, const NodeTable& nodes, TimePoint now) {
 }  // namespace
 
 NextAttempt AttemptPlanner::Plan(Call& call, TimePoint now) {
+  QUORATE_CLIENT_ASSERT(
+      call.connecting() || (call.in_flight() && call.route.last_node == call.attempt().node),
+      "a waiting call awaits a handshake or a reply from its last node");
   TimePoint race_check = kNever;
   if (call.route.may_race) {
     const ReadRacer::Plan race = racer_.StartIfDue(call, now);

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/common/invariant.h"
 #include "client/common/situation.h"
 #include "client/core/attempt_planner.h"
 #include "client/retry/retry_policy.h"
@@ -30,7 +31,27 @@ bool IsAboutLeadership(ErrorCode code) {
          code == ErrorCode::kDeadline;
 }
 
+bool AwaitsAttempt(const Call& call) {
+  const WriteTurn turn = call.write.turn;
+  return (turn == WriteTurn::kOpen || turn == WriteTurn::kHeld) && !call.in_flight();
+}
+
 }  // namespace
+
+void WriteOrder::AssertValid(const Lane& lane) {
+  QUORATE_CLIENT_ASSERT(lane.unsent.empty() || AwaitsAttempt(*lane.unsent.begin()->second),
+                        "an unsent write is open or held, and is not in flight");
+  QUORATE_CLIENT_ASSERT(lane.unanswered > 0 ? lane.node != nullptr : !lane.blocked_since,
+                        "only unanswered writes block a lane, and their node is known");
+  if (!lane.recovery) return;
+  const Recovery& recovery = *lane.recovery;
+  QUORATE_CLIENT_ASSERT(!lane.unsent.empty() || lane.unanswered > 0,
+                        "a recovery ends with the last write of its lane");
+  QUORATE_CLIENT_ASSERT(recovery.credit <= (recovery.rejected ? 0 : recovery.size),
+                        "a round sends at most its size, and nothing after a rejection");
+  QUORATE_CLIENT_ASSERT(!recovery.stalled || !recovery.seeks_leader,
+                        "only a leader's rejections let writes pass each other");
+}
 
 WriteOrder::Kind WriteOrder::KindOfWrite(const Call& call) {
   return {call.operation.name, call.write.session.get(), call.counted_bytes > kLargeWriteBytes};
@@ -42,6 +63,7 @@ bool WriteOrder::MayPass(const Lane& lane, const Call& call) {
 }
 
 bool WriteOrder::TakeTurnInLane(Lane& lane, Call& call, const Node& node, TimePoint now) {
+  AssertValid(lane);
   if (call.write.turn == WriteTurn::kTaken) StopAwaitingReply(lane, call);
   if (!lane.unsent.empty() && lane.unsent.begin()->first < call.serial) {
     if (!MayPass(lane, call)) {
@@ -108,12 +130,14 @@ void WriteOrder::OnWaiting(Call& call) {
   Lane& lane = LaneOf(call);
   StopAwaitingReply(lane, call);
   lane.unsent.emplace(call.serial, &call);
+  AssertValid(lane);
 }
 
 // Returns whether the lane was waiting for the reply.
 bool WriteOrder::StopAwaitingReply(Lane& lane, Call& call) {
   const bool taken = std::exchange(call.write.turn, WriteTurn::kOpen) == WriteTurn::kTaken;
   if (!taken || call.write.generation != lane.generation) return false;
+  QUORATE_CLIENT_ASSERT(lane.unanswered > 0, "a lane counts each taken write of its generation");
   --lane.unanswered;
   lane.blocked_since.reset();
   if (lane.unanswered > 0 || lane.unsent.empty()) return true;
@@ -179,6 +203,7 @@ void WriteOrder::RemoveFromLane(Lane& lane, Call& call) {
     recovery.rejected_kinds.clear();
   }
   if (lane.unsent.empty() && lane.unanswered == 0) lane.recovery.reset();
+  AssertValid(lane);
 }
 
 void WriteOrder::WakeFirst(const Lane& lane, TimePoint now) {

@@ -60,7 +60,8 @@ class WriteOrder {
     std::size_t ended = 0;
     bool rejected = false;
     // The leader keeps rejecting the first write. Only `rejected_kinds` then wait behind it,
-    // because a write of another kind may succeed, and may even be the remedy.
+    // because a write of another kind may succeed, and may even be the remedy. It is never
+    // set together with `seeks_leader`.
     bool stalled = false;
     std::set<Kind> rejected_kinds{};  // since `progress_at`
     std::optional<Error> obstacle{};  // the latest refusal, if it needs an operator
@@ -68,11 +69,12 @@ class WriteOrder {
 
   // The writes that are pinned to one node, or all others.
   struct Lane {
-    // The writes that wait for an attempt, by Call::serial. The first one always has a wake time or
-    // awaits a handshake. It wakes its successor when it leaves.
+    // The writes that wait for an attempt, by Call::serial. Each is kOpen or kHeld, and has no
+    // attempt in flight. The first one always has a wake time or awaits a handshake. It wakes its
+    // successor when it leaves.
     std::map<std::uint64_t, Call*> unsent;
     // The number of kTaken writes of this generation, which all went to `node`. The generation
-    // changes when their replies are no longer awaited.
+    // changes when their replies are no longer awaited. At 0, `blocked_since` is absent.
     std::size_t unanswered = 0;
     std::uint32_t generation = 0;
     const Node* node = nullptr;
@@ -80,6 +82,7 @@ class WriteOrder {
     std::optional<Recovery> recovery;        // absent while no write is unsent or unanswered
   };
 
+  static void AssertValid(const Lane& lane);
   static Kind KindOfWrite(const Call& call);
   static bool MayPass(const Lane& lane, const Call& call);
   static TimePoint EndOfWaitForReplies(Lane& lane, const Call& call, TimePoint now);

@@ -5,6 +5,7 @@
 #include <cstring>
 #include <utility>
 
+#include "client/common/invariant.h"
 #include "client/net/node_release.h"
 #include "client/net/page_codec.h"
 #include "client/net/silence_probe.h"
@@ -278,6 +279,10 @@ void Connection::Send(CallAttempt& attempt, Codec& codec, std::uint32_t deadline
 void Connection::Release(const CallAttempt& attempt) {
   Call& call = *attempt.call;
   Slot& slot = slots_[SlotOf(attempt.frame_id)];
+  QUORATE_CLIENT_ASSERT(slot.attempt == &attempt, "an attempt has its slot until it is released");
+  QUORATE_CLIENT_ASSERT(
+      pending_bytes_ >= call.counted_bytes && (call.is_watch() || awaited_replies_ > 0),
+      "the connection's totals include each of its attempts");
   slot.attempt = nullptr;
   if (++slot.generation == 0) slot.generation = 1;
   free_slots_.push_back(SlotOf(attempt.frame_id));

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <limits>
 
+#include "client/common/invariant.h"
 #include "quorate/level.h"
 
 namespace quorate::internal {
@@ -32,6 +33,7 @@ class NodeHealth {
   Time failed_at() const { return failed_at_; }
   // False if the node has failed a read that asked for no more than `level`.
   bool MayMeet(const Level& level, Time now) const {
+    AssertValid();
     if (now < unresponsive_until_) return false;
     return !lagging_ ||
            ((!level.max_age || *level.max_age > failed_age_) && IndexOf(level) < failed_index_);
@@ -65,6 +67,7 @@ class NodeHealth {
   }
   // The node reports that it is in contact with a leader.
   void OnHealthy(Time now) {
+    AssertValid();
     if (outrun_ && now < failed_at_ + kAfterOutrun) return;
     lagging_ = outrun_ = false;
     failed_age_ = kNoAge;
@@ -91,6 +94,12 @@ class NodeHealth {
 
   static std::uint64_t IndexOf(const Level& level) {
     return level.as_of ? level.as_of->index : level.token ? level.token->index : 0;
+  }
+
+  void AssertValid() const {
+    QUORATE_CLIENT_ASSERT(
+        lagging_ || (!outrun_ && failed_age_ == kNoAge && failed_index_ == kNoIndex),
+        "only a lagging node has failed reads on record");
   }
 
   // If a read had both a bound and a token, later reads show whether the token was a cause too.

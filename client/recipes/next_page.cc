@@ -11,6 +11,7 @@
 #include <utility>
 #include <variant>
 
+#include "client/common/invariant.h"
 #include "client/common/situation.h"
 #include "client/recipes/calls.h"
 #include "client/recipes/composed_operation.h"
@@ -91,6 +92,8 @@ class NextPageOperation final : public ComposedOperation<ScanPage> {
   }
 
   void CheckForChanges(std::chrono::milliseconds delay) {
+    QUORATE_CLIENT_ASSERT(checked_through_.index >= progress_->unchanged_through().index,
+                          "the check for changes never moves back");
     if (checked_through_.index >= held_.position().index) {
       QUORATE_CLIENT_SITUATION("client-scan-resumed");
       return Deliver(std::move(held_));

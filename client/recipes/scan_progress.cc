@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "client/common/invariant.h"
 #include "client/types/scan_range.h"
 
 namespace quorate::internal {
@@ -35,6 +36,8 @@ void ScanProgress::Advance(const ScanPage& page) {
 
 bool ScanProgress::Reopen() {
   constexpr int kMaxReopened = 3;
+  QUORATE_CLIENT_ASSERT(first_.has_value(),
+                        "only a scan with a first page has a state to continue in");
   if (options_.count_only) count_ = 0;
   return ++reopened_ <= kMaxReopened;
 }

@@ -43,7 +43,7 @@ add_executable(quorate-library
 target_link_libraries(quorate-library PRIVATE quorate_client nlohmann_json::nlohmann_json)
 quorate_compile_as_one(quorate-library)
 
-# These programs count the client library's situations.
+# These programs count the client library's situations, and check its assertions.
 add_library(quorate_count_client OBJECT count_client.cc)
 target_link_libraries(quorate_count_client PUBLIC quorate_base)
 foreach(program quorate-workload quorate-job-queue quorate-library)

@@ -2,9 +2,12 @@
 // raft_log_test.cc. Without arguments, a program runs all of its tests.
 #include <gtest/gtest.h>
 
+#include <cstdlib>
 #include <iostream>
 #include <string>
 #include <string_view>
+
+#include "client/common/invariant.h"
 
 namespace {
 
@@ -24,9 +27,18 @@ std::string TestsOfFile(const std::string& name) {
   return filter;
 }
 
+// Some test programs do not link base/assert.cc.
+[[noreturn]] void AbortOnClientAssert(const char* condition, const char* why, const char* file,
+                                      int line) {
+  std::cerr << file << ':' << line << ": client assertion failed: " << condition << ": " << why
+            << '\n';
+  std::abort();
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
+  quorate::internal::on_client_assert_failed = AbortOnClientAssert;
   ::testing::InitGoogleTest(&argc, argv);
   std::string filter;
   for (int i = 1; i < argc; ++i) {
