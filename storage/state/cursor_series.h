@@ -5,6 +5,7 @@
 #include <memory>
 #include <utility>
 
+#include "base/assert.h"
 #include "storage/state/readable_state.h"
 
 namespace quorate::storage {
@@ -17,7 +18,10 @@ struct SpareIterator;
 class CursorSeries {
  public:
   CursorSeries() : outer_(std::exchange(current, this)) {}
-  ~CursorSeries() { current = outer_; }
+  ~CursorSeries() {
+    QUORATE_ASSERT(current == this, "a thread's series end in reverse order");
+    current = outer_;
+  }
   CursorSeries(const CursorSeries&) = delete;
   CursorSeries& operator=(const CursorSeries&) = delete;
 

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/assert.h"
+#include "base/situation.h"
 #include "storage/state/env/cached_reads.h"
 #include "storage/state/memory/prefetch.h"
 #include "storage/state/values/value_batch.h"
@@ -107,6 +108,15 @@ void MemtableCursor::Fill() {
     batch_keys_ = std::min(2 * batch_keys_, kMaxBatchKeys);
     ResolveVersions();
   }
+  if (count_situation != nullptr) AssertBatchInOrder();
+}
+
+// This is too costly for production.
+void MemtableCursor::AssertBatchInOrder() const {
+  const auto precedes = [this](const Item& a, const Item& b) {
+    return order_.Precedes(a.text, b.text);
+  };
+  QUORATE_ASSERT(std::ranges::is_sorted(batch_, precedes), "a batch is in the cursor's order");
 }
 
 // Drops the keys that were first written after index `at_`.
@@ -140,6 +150,8 @@ MergedCursor::MergedCursor(MemtableLayers::Stack stack, const Engine& engine, Fa
       puts_at_start_(empty_spans != nullptr ? empty_spans->puts() : 0),
       stretch_{std::string(order.StartOf({first, last}))} {
   QUORATE_ASSERT(!stack_.layers.empty(), "without its layers a cursor would miss recent writes");
+  QUORATE_ASSERT(!order.descending || (empty_spans == nullptr && spare == nullptr),
+                 "empty spans and spare iterators serve only ascending cursors");
   for (const auto& layer : stack_.layers) {
     memtables_.emplace_back((*layer)[family], *stack_.mutex, stack_.at.index, stretch_.start,
                             order);

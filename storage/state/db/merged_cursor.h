@@ -60,12 +60,13 @@ class MemtableCursor {
   const Memtable::Key* NextKey();
   void Fill();
   void ResolveVersions();
+  void AssertBatchInOrder() const;
 
   Mutex& mutex_;
   const raft::Index at_;
   const KeyOrder order_;
   std::vector<RunPosition> runs_;
-  std::vector<Item> batch_;  // resolved in one critical section
+  std::vector<Item> batch_;  // sorted by `order_`, and resolved in one critical section
   std::size_t batch_keys_;   // the size of the next batch
   std::size_t next_ = 0;
   bool busy_ = false;
@@ -136,12 +137,12 @@ class MergedCursor final : public Cursor {
   const MemtableLayers::Stack stack_;
   const KeyOrder order_;
   const std::string end_;
-  SpareIterator* const spare_;
+  SpareIterator* const spare_;  // null if the cursor descends
   const RecordCache* cache_ = nullptr;
   std::vector<MemtableCursor> memtables_;  // newest first
   LimitedIterator rocksdb_;
   SlowRanges& slow_ranges_;
-  EmptySpans* const empty_spans_;
+  EmptySpans* const empty_spans_;      // null if the cursor descends
   const std::uint64_t puts_at_start_;  // of empty_spans_
   Stretch stretch_;
   MemtableCursor* source_ = nullptr;  // the cursor with the current key; null for rocksdb_

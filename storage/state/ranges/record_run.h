@@ -16,6 +16,7 @@ class RecordRun {
  public:
   using Visitor = std::function<void(std::string_view key, const SharedRecord& record)>;
 
+  bool empty() const { return !has_records_; }
   // True if `key` is above all keys of the run.
   bool CanAppend(std::string_view key) const { return !has_records_ || last_key_ < key; }
   void Append(std::string_view key, const RecordHead& head, ValueView value);

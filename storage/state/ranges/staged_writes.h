@@ -10,6 +10,7 @@
 #include <utility>
 #include <vector>
 
+#include "base/assert.h"
 #include "client/proto/wire.pb.h"
 #include "storage/state/ranges/range_reader.h"
 #include "storage/state/ranges/record_run.h"
@@ -57,6 +58,8 @@ class StagedWrites {
   }
   // Orders a write that Find() has just returned after all others.
   void MoveToEnd(StagedWrite& write) {
+    QUORATE_ASSERT(deletions_.empty(), "no unindexed deletion follows a moved write");
+    QUORATE_ASSERT(IsAtItsPosition(write), "a write knows its position in the order");
     in_order_.push_back(std::exchange(in_order_[write.position], writes_.end()));
     write.position = in_order_.size() - 1;
   }
@@ -77,15 +80,21 @@ class StagedWrites {
       visit(write->first, write->second);
       writes_.erase(write);
     }
+    QUORATE_ASSERT(writes_.empty(), "every write has a position in the order");
     deletions_.Consume(visit_deletion);
   }
 
  private:
+  bool IsAtItsPosition(const StagedWrite& write) const {
+    return write.position < in_order_.size() && in_order_[write.position] != writes_.end() &&
+           &in_order_[write.position]->second == &write;
+  }
   bool Insert(std::string_view key, StagedWrite write);
   void IndexDeletions();
 
   Map writes_;
-  std::vector<Map::iterator> in_order_;  // a moved write leaves writes_.end() behind
+  // Has each write once, at its StagedWrite::position. A moved write leaves writes_.end() behind.
+  std::vector<Map::iterator> in_order_;
   // The newest writes, if they are deletions. They enter the map only for a later operation.
   RecordRun deletions_;
 };

@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/assert.h"
+
 namespace quorate::storage {
 namespace {
 
@@ -32,6 +34,7 @@ std::optional<std::string_view> DeletedKeys::FirstFrom(std::string_view start) {
     if (order_.IsAfterStart(key, start)) return key;
     heap_.pop();
     ChangeIndex::Slice& slice = slices_[number];
+    QUORATE_ASSERT(!slice.empty(), "the heap has no entry for an exhausted slice");
     slice.PopFront();
     if (!slice.empty() && !order_.IsAfterStart(slice.front().key, start)) slice.SkipTo(start);
     Enqueue(number);

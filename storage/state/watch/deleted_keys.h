@@ -40,6 +40,7 @@ class DeletedKeys {
   void Enqueue(std::size_t slice);
 
   std::vector<ChangeIndex::Slice> slices_;
+  // Has one entry for each slice that is not empty.
   std::priority_queue<Head, std::vector<Head>, Follows> heap_;
   KeyOrder order_;
   raft::Index after_;

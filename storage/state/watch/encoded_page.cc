@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "base/assert.h"
 #include "client/proto/field_writer.h"
 #include "client/proto/wire.pb.h"
 
@@ -63,6 +64,9 @@ void EncodedPage::Reserve(std::size_t bytes) {
 }
 
 void EncodedPage::Truncate(Size size) {
+  QUORATE_ASSERT(
+      size.changes == 0 || (size.changes <= changes_ && kHeadroom + size.bytes <= buffer_.size()),
+      "a page is truncated only to an earlier size");
   changes_ = size.changes;
   buffer_.resize(empty() ? 0 : kHeadroom + size.bytes);
 }

@@ -7,6 +7,7 @@
 #include <string_view>
 #include <utility>
 
+#include "base/assert.h"
 #include "storage/state/watch/change_log.h"
 
 namespace quorate::storage {
@@ -36,8 +37,10 @@ class EncodedPage {
 
   Size size() const { return {changes_, view().size()}; }
   bool empty() const { return changes_ == 0; }
-  // The page must not be empty.
-  raft::Index first_index() const { return first_index_; }
+  raft::Index first_index() const {
+    QUORATE_ASSERT(!empty(), "only a page with changes has a first index");
+    return first_index_;
+  }
   std::string_view view() const {
     return empty() ? std::string_view() : std::string_view(buffer_).substr(kHeadroom);
   }
@@ -49,7 +52,7 @@ class EncodedPage {
  private:
   void Reserve(std::size_t bytes);
 
-  std::string buffer_;  // empty if there are no changes
+  std::string buffer_;  // the headroom and the changes, or empty if there are none
   std::size_t changes_ = 0;
   raft::Index first_index_ = 0;
 };
