@@ -25,7 +25,7 @@ def practise(names: list[str], healthy_seconds: float) -> None:
             print(fault.description + (f" (nodes: {', '.join(map(str, sorted(nodes)))})" if nodes else ""))
         pages = ", ".join(f"http://{node.host}:{node.http_port}/" for node in cluster)
         variables = {"QUORATE_ENDPOINTS": cluster.endpoints(), **cluster.environment}
-        exports = "".join(f"  export {name}={shlex.quote(value)}\n" for name, value in variables.items())
+        exports = "".join(f"  export {name}={shlex.quote(value)}\n" for name, value in variables.items() if value)
         console = "" if any(fault.has_users for fault in faults) else f"or open {pages}\n"  # TLS needs a certificate
         print(
             f"The leader was node {leader.id}. In another terminal:\n\n"
