@@ -29,7 +29,7 @@ std::optional<RequestFilter> ParseRequestConditions(std::string_view text) {
 }  // namespace
 
 std::string DocumentNameOf(const RequestFilter& filter) {
-  const std::string name(kRequestsDocument);
+  std::string name(kRequestsDocument);
   if (filter == RequestFilter()) return name;
   if (!filter.id.empty()) return name + "/" + filter.id;
   return name + "?" + std::to_string(filter.min_duration.count()) + ":" +

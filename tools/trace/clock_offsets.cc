@@ -7,6 +7,7 @@
 #include <format>
 #include <limits>
 #include <map>
+#include <numeric>
 #include <utility>
 
 #include "tools/trace/run_starts.h"
@@ -169,8 +170,8 @@ void EstimateClockOffsets(std::vector<LogIndex>& logs) {
   ClockGroups groups;
   groups.all.resize(starts.groups());
   for (LogIndex& log : logs) AddToClockGroups(log, starts, groups);
-  std::vector<std::size_t> order;
-  for (std::size_t index = 0; index < groups.all.size(); ++index) order.push_back(index);
+  std::vector<std::size_t> order(groups.all.size());
+  std::ranges::iota(order, std::size_t{0});
   std::ranges::stable_sort(order, {}, [&](std::size_t index) { return groups.all[index].depth; });
   for (const std::size_t index : order) PlaceByWallClocks(groups.all[index], groups);
   PlaceByElections(logs, order, groups);

@@ -44,7 +44,7 @@ concept Printable = OneOf<T, Error, ErrorCode, ErrorClass, Level, std::vector<Ru
 struct Printed {
   template <Printable T>
   Printed(const T& value) : text(ToString(value)) {}  // NOLINT(google-explicit-constructor)
-  std::string text;  // as ToString() returns it
+  std::string text;                                   // as ToString() returns it
 };
 
 }  // namespace internal

@@ -60,7 +60,7 @@ class StringArg : public std::string {
   StringArg(std::nullptr_t) = delete;  // keys and values are strings: use "" for an empty one
 
   template <internal::AssignableToString T>
-  StringArg& operator=(T&& text) {
+  StringArg& operator=(T&& text) {  // NOLINT(misc-unconventional-assign-operator): any string
     std::string::operator=(std::forward<T>(text));
     return *this;
   }
