@@ -25,7 +25,8 @@ struct ExpiredWaits {
 }  // namespace
 
 void CallbackGate::Wait(WaitLimit limit) const {
-  if (running_ == 0 || CallbackScope::active() || generation_ != forks_.generation()) return;
+  if (running_ == 0 || generation_ != forks_.generation()) return;
+  if (CallbackScope::active() || in_callback_.load()()) return;
   thread_local ExpiredWaits expired;
   const std::uint64_t number = ++waits_begun_;
   const bool stuck = waits_before_entry_ < expired.earlier;

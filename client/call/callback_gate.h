@@ -23,6 +23,7 @@ class CallbackGate {
     explicit Entry(CallbackGate& gate) : gate_(gate) {
       gate_.generation_ = gate_.forks_.generation();
       gate_.waits_before_entry_.store(waits_begun_, std::memory_order_relaxed);
+      gate_.in_callback_.store(CallbackScope::active, std::memory_order_relaxed);
       ++gate_.running_;
     }
     ~Entry() { --gate_.running_; }
@@ -53,6 +54,9 @@ class CallbackGate {
   std::atomic<bool> closed_ = false;
   const ForkCounter forks_;
   std::atomic<std::uint32_t> generation_ = 0;  // of the process that entered last
+  // CallbackScope::active() of the copy of the library that entered last. A program and its plugins
+  // may each contain a copy, and each copy knows only the callbacks that it has started.
+  std::atomic<bool (*)()> in_callback_ = CallbackScope::active;
   // The waits of all gates are numbered, which orders them with callbacks without a clock.
   static inline std::atomic<std::uint64_t> waits_begun_ = 0;
   std::atomic<std::uint64_t> waits_before_entry_ = 0;

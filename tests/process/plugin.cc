@@ -50,6 +50,7 @@ extern "C" constinit const Plugin kPlugin = {
     .connect_static = ConnectStatic,
     .get = [](Client& client) { return client.Get("key"); },
     .start_get = [](Client& client) { client.AsyncGet("key", [](const Result<GetReply>&) {}); },
+    .stop_and_wait = [](Client& client) { client.StopAndWait(); },
     .destroy = [](std::unique_ptr<Client> client) { client.reset(); },
     .destroy_in_handler = DestroyInHandler};
 

@@ -17,6 +17,7 @@ struct Plugin {
   Client& (*connect_static)(const Options& options);
   Result<GetReply> (*get)(Client& client);
   void (*start_get)(Client& client);
+  void (*stop_and_wait)(Client& client);
   void (*destroy)(std::unique_ptr<Client> client);
   // A completion handler destroys the client, and then calls `wait`.
   void (*destroy_in_handler)(std::unique_ptr<Client> client, void (*wait)());

@@ -125,6 +125,22 @@ void UnloadAfterBorrowingClient() {
   ExpectRead(client.Get("key"));
 }
 
+// The plugin's copy must not wait for the host's callback that called it.
+void StopInCallbackOfOtherCopy() {
+  const LoadedPlugin plugin;
+  std::binary_semaphore stopped{0};
+  std::unique_ptr<Client> client;
+  Options options = Settings();
+  options.observer.on_call = [&](const CallEvent&) {
+    plugin->stop_and_wait(*client);
+    stopped.release();
+  };
+  client = std::make_unique<Client>(options);
+  client->AsyncGet("key", [](const Result<GetReply>&) {});
+  stopped.acquire();
+  client->StopAndWait();
+}
+
 void CallWhileLoading() {
   ::setenv("ENDPOINT_WHILE_LOADING", kSlowName, 1);
   LoadedPlugin().Unload();
@@ -177,6 +193,7 @@ Scenarios PluginScenarios() {
           {"plugins/unload/handler", UnloadDuringLastHandler},
           {"plugins/sharing/loop", UnloadBeforeLoopEnds},
           {"plugins/sharing/client", UnloadAfterBorrowingClient},
+          {"plugins/sharing/stop", StopInCallbackOfOtherCopy},
           {"plugins/unload/loading", CallWhileLoading},
           {"plugins/sharing/fork/host", ForkAfterHostsCopy},
           {"plugins/sharing/fork/plugin", ForkAfterPluginsCopy},
