@@ -6,6 +6,7 @@
 #include "client/proto/wire.pb.h"
 #include "src/server/protocol/command_traits.h"
 #include "src/server/protocol/operations.h"
+#include "storage/state/commands/idempotency.h"
 #include "storage/state/ranges/command_parts.h"
 #include "storage/state/state_machine.h"
 
@@ -85,10 +86,8 @@ std::uint64_t ChargedResponseBytes(std::uint64_t total, const storage::HeldRespo
 
 bool MayGrowDatabase(const wire::Command& command, const storage::HistoryStatus& history,
                      const ReserveUse& use) {
-  const bool only_checks_key =
-      command.idempotency().commit_only() && command.range_transaction().then().empty();
-  if (command.has_idempotency() && !only_checks_key && use.grown_bytes > use.reserve_bytes)
-    return true;
+  const bool stores_result = command.has_idempotency() && !storage::OnlyChecksKey(command);
+  if (stores_result && use.grown_bytes > use.reserve_bytes) return true;
   return AddsData(command, history, use) || KeepsTooManyResponses(command, use);
 }
 

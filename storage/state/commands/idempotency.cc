@@ -170,8 +170,7 @@ Result<bool> IdempotentWrite::Admit(Applied& applied) {
   if (!repeated) return Forward(repeated);
   QUORATE_SITUATION_IF("idempotent-write-repeated", *repeated);
   if (*repeated) return false;
-  // A command that only asks about its key stores nothing, so it needs no room.
-  if (commit_only_ && command_.range_transaction().then().empty()) return true;
+  if (commit_only_ && OnlyChecksKey(command_)) return true;
   const Result<IdempotencyTotal> total = ReadIdempotencyTotal(rows_);
   if (!total) return Forward(total);
   const Result<std::uint64_t> user_bytes = idempotency::ReadUserBytes(rows_, command_.user());

@@ -24,6 +24,11 @@ inline constexpr std::size_t kMaxForgottenResults = 1'000;  // by one command
 // Its fields are 0 if no result is stored.
 Result<IdempotencyTotal> ReadIdempotencyTotal(const ReadableState& state);
 
+// Whether the command only asks if its key was used. It stores no result, so it needs no room.
+inline bool OnlyChecksKey(const wire::Command& command) {
+  return command.idempotency().commit_only() && command.range_transaction().then().empty();
+}
+
 // One command with an idempotency key. `command` and `rows` must outlive it.
 class IdempotentWrite {
  public:
