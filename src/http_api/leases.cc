@@ -60,9 +60,8 @@ void KeepLease(const Exchange& exchange) {
   }
   if (const auto id = LeaseIdOrReject(exchange, exchange.key)) {
     // A keep-alive may be repeated, so it needs no session.
-    auto options = exchange.options<WriteOptions>();
-    options.caller = exchange.request.usage->renewals.ObserveAsGateway(*id, options.caller);
-    exchange.client().AsyncRenewLease(*id, options, LeaseChangeHandler(exchange));
+    exchange.client().AsyncRenewLease(*id, exchange.options<WriteOptions>(),
+                                      LeaseChangeHandler(exchange));
   }
 }
 

@@ -12,11 +12,11 @@ import simulated
 from cluster import wait_until
 from etcd_support import EtcdTest
 from metrics_support import total
-from wire import WRITE, Code, Connection, encode
+from wire import Connection, encode
 
 FLEET = 50
 SPACING = 0.005  # seconds between the fleet's renewals
-SETTLED = 1.1  # seconds, after which a connection is no longer new
+SETTLED = 1.1  # seconds, after which a stream is no longer new
 WAIT = 0.05  # the longest
 PORTS = ("native", "http", "json", "grpc")
 lease_ids = itertools.count(1)
@@ -127,16 +127,24 @@ class RenewalBatchTest(EtcdTest):
         self.assertTrue(self.native.write(encode((25, encode((1, lease), (2, seconds * 1_000_000))))).ok)
         return lease
 
+    def stream(self, node):
+        """Opens a stream for keep-alives, on a connection of its own."""
+        return self.grpc(node).stream("LeaseKeepAlive")
+
+    def renew_on(self, stream, lease):
+        stream.send(ID=lease)
+        self.assertGreater(stream.receive().TTL, 0)
+
     @contextlib.contextmanager
     def fleet(self):
-        clients = [(self.enterContext(Connection(self.leader.address)), self.grant()) for _ in range(FLEET)]
+        clients = [(self.stream(self.leader), self.grant()) for _ in range(FLEET)]
         stop = threading.Event()
 
         def renew():
             for client, lease in itertools.cycle(clients):
                 if stop.wait(SPACING):
                     return
-                client.send_write(keep(lease), 10_000)
+                client.send(ID=lease)
 
         time.sleep(SETTLED)
         with ThreadPoolExecutor(1) as pool:
@@ -189,13 +197,29 @@ class RenewalBatchTest(EtcdTest):
         self.assertLess(seconds / count, WAIT / 5)
         self.assertEqual(total(self.leader, "quorate_slow_requests_total"), slow)
 
-    def test_a_scheduled_renewal_joins_the_fleet_on_every_port(self):
-        renewers = [(self.enterContext(self.renewer(port)), self.grant()) for port in PORTS]
+    def test_a_renewal_on_an_open_stream_joins_the_fleet_from_every_member(self):
+        renewers = [(self.stream(node), self.grant()) for node in self.cluster]
         with self.fleet():
-            for port, (renew, lease) in zip(PORTS, renewers):
+            for stream, lease in renewers:
                 self.native.put(b"k", b"")  # The next batch then has its whole wait ahead.
-                self.assertAlmostEqual(timed(renew, lease), WAIT, delta=WAIT / 2, msg=port)
+                self.assertAlmostEqual(timed(self.renew_on, stream, lease), WAIT, delta=WAIT / 2)
                 time.sleep(2 * WAIT)
+
+    def test_a_caller_with_a_connection_for_each_lease_does_not_wait(self):
+        renewers = [(port, self.enterContext(self.renewer(port)), self.grant()) for port in PORTS * 3]
+        with self.fleet():
+            for _ in range(3):
+                for port, renew, lease in renewers:
+                    self.assertLess(timed(renew, lease), WAIT / 3, port)
+                time.sleep(0.5)
+
+    def test_leases_that_take_turns_on_one_stream_do_not_wait(self):
+        stream, leases = self.stream(self.follower), [self.grant() for _ in range(3)]
+        self.renew_on(stream, leases[-1])
+        with self.fleet():
+            for lease in leases * 2:
+                time.sleep(0.3)
+                self.assertLess(timed(self.renew_on, stream, lease), WAIT / 3)
 
     def test_callers_that_renew_in_turn_do_not_wait(self):
         leases = [self.grant() for _ in range(6)]
@@ -216,32 +240,31 @@ class RenewalBatchTest(EtcdTest):
                 list(pool.map(check, *zip(*cases)))
 
     def test_a_later_write_neither_waits_nor_overtakes(self):
-        lease = self.grant()
+        stream, lease = self.stream(self.leader), self.grant()
         with self.fleet():
             self.native.put(b"k", b"")
             began = time.monotonic()
-            commands = (keep(lease), encode((27, encode((1, lease)))), keep(lease))
-            replies = self.native.call_many([(WRITE, encode((1, 10_000)), one) for one in commands])
+            stream.send(ID=lease)
+            time.sleep(WAIT / 10)
+            self.assertTrue(self.native.write(encode((27, encode((1, lease))))).ok)
+            self.assertGreater(stream.receive().TTL, 0)
             self.assertLess(time.monotonic() - began, WAIT / 3)
-        self.assertEqual([reply.code for reply in replies], [Code.OK, Code.OK, Code.LEASE_NOT_FOUND])
 
-    def test_urgent_renewals_do_not_wait(self):
-        other = self.enterContext(Connection(self.leader.address))
-        late, relaxed = self.grant(10), self.grant()
+    def test_a_renewal_in_the_second_half_of_its_ttl_does_not_wait(self):
+        stream, lease = self.stream(self.leader), self.grant(10)
         time.sleep(5)
         with self.fleet():
-            for client, lease, deadline_ms in ((self.native, late, 10_000), (other, relaxed, 100)):
-                client.put(b"k", b"")
-                self.assertLess(timed(client.write, keep(lease), deadline_ms), WAIT / 3)
-                time.sleep(2 * WAIT)
+            self.native.put(b"k", b"")
+            self.assertLess(timed(self.renew_on, stream, lease), WAIT / 3)
 
     def test_a_renewal_counts_although_its_client_leaves_during_the_wait(self):
-        lease = self.grant(60)
-        leaving = Connection(self.leader.address)
+        lease, leaving = self.grant(60), self.grpc(self.leader)
+        stream = leaving.stream("LeaseKeepAlive")
         time.sleep(3)
         with self.fleet():
             self.native.put(b"k", b"")
-            leaving.send_write(keep(lease), 10_000)
+            stream.send(ID=lease)
+            time.sleep(WAIT / 10)
             leaving.close()
             time.sleep(2 * WAIT)
         self.assertGreaterEqual(self.grpc().call("LeaseTimeToLive", ID=lease).TTL, 59)

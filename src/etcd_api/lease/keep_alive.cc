@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "src/etcd_api/lease/revision.h"
+#include "src/gateway/message/renewal_pattern.h"
 
 namespace quorate::etcd_api::lease_service {
 namespace {
@@ -64,7 +65,9 @@ class KeepAliveStream final : public Call::Listener,
     if (renewal.id == 0) return OnUnknownLease(renewal);
     const auto id = static_cast<std::uint64_t>(renewal.id);
     auto options = exchange_->options<WriteOptions>();
-    options.caller = usage_->renewals.ObserveAsGateway(id, options.caller);
+    if (usage_->renewals.Observe(id, opened_, RenewalPattern::Clock::now())) {
+      options.caller = RenewalPattern::ReportAsScheduled(options.caller);
+    }
     exchange_->client().AsyncRenewLease(
         id, options, [self = shared_from_this(), &renewal](const Result<LeaseReply>& reply) {
           if (!reply) return self->OnError(renewal, reply.error());
@@ -142,6 +145,7 @@ class KeepAliveStream final : public Call::Listener,
   const std::shared_ptr<ConnectionUsage> usage_;
   const std::string user_;
   const std::shared_ptr<KeepAliveCounts> counts_;
+  const RenewalPattern::Clock::time_point opened_ = RenewalPattern::Clock::now();
   std::size_t counted_ = 0;
   memory::Charge memory_;
   memory::Charge reserve_;

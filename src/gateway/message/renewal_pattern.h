@@ -1,6 +1,6 @@
-// Tells a client that keeps one lease alive on a schedule from one that renews many in turn. The
-// leader may delay only the first kind (src/server/writes/renewal_batcher.h), because the delays of
-// the second would add up.
+// Recognizes the lease renewals that no caller waits for, which the leader may delay
+// (src/server/writes/renewal_batcher.h). etcd's client libraries send their background keep-alives
+// on a stream that stays open, and open a new stream for a call that returns the reply.
 #pragma once
 
 #include <chrono>
@@ -9,32 +9,27 @@
 
 namespace quorate {
 
-// The lease renewals of one client connection, on any port. Their timing alone would not suffice,
-// because a caller that renews in turn over a slow link looks like many independent clients.
+// The keep-alives of one connection of the etcd port.
 class RenewalPattern {
  public:
   using Clock = std::chrono::steady_clock;
 
-  // A younger connection may have been opened for this renewal. The time covers the handshakes.
-  static constexpr std::chrono::seconds kMinConnectionAge{1};
+  // A younger stream may have been opened for this renewal.
+  static constexpr std::chrono::seconds kMinStreamAge{1};
   // A client that renews one lease more often probably waits for each reply.
   static constexpr std::chrono::milliseconds kMinInterval{200};
 
-  explicit RenewalPattern(Clock::time_point opened = Clock::now())
-      : scheduled_from_(opened + kMinConnectionAge) {}
-
-  // Records a renewal, and returns true if it seems to follow a schedule.
-  bool Observe(std::uint64_t lease, Clock::time_point now) {
+  // Records a renewal, and returns true if it seems to follow a schedule. Those of a connection
+  // with several leases never do, because their delays would add up if they are sent in turn.
+  bool Observe(std::uint64_t lease, Clock::time_point stream_opened, Clock::time_point now) {
     const std::uint64_t previous = std::exchange(lease_, lease);
     const bool rested = now >= std::exchange(scheduled_from_, now + kMinInterval);
-    return rested && (previous == 0 || previous == lease);
+    return rested && now - stream_opened >= kMinStreamAge && (previous == 0 || previous == lease);
   }
 
   // The leader cannot see the connections of a gateway, so the gateway reports the result of
   // Observe() in WriteOptions::caller. Its other callers are even, because they are addresses.
-  std::uint64_t ObserveAsGateway(std::uint64_t lease, std::uint64_t caller) {
-    return Observe(lease, Clock::now()) ? caller | kScheduledBit : caller;
-  }
+  static std::uint64_t ReportAsScheduled(std::uint64_t caller) { return caller | kScheduledBit; }
   static bool IsReportedAsScheduled(std::uint64_t caller) { return (caller & kScheduledBit) != 0; }
 
  private:

@@ -15,7 +15,6 @@
 #include "client/proto/trace_context.h"
 #include "raft/types.h"
 #include "src/format/request_filter.h"
-#include "src/gateway/message/renewal_pattern.h"
 #include "src/memory/account.h"
 #include "src/node/read/read_path.h"
 #include "src/server/protocol/operations.h"
@@ -106,7 +105,6 @@ class Client {
   std::size_t scans_running = 0;     // includes abandoned scans until their disk jobs end
   std::size_t record_bytes = 0;  // about the largest record that it has lately read from the disk
   std::map<std::uint64_t, Cursor> cursors;
-  RenewalPattern renewals;  // unused on the connection of a member's gateway
 };
 
 // The first bytes of a key, which identify a request in logs and traces.

@@ -10,10 +10,9 @@
 namespace quorate::server {
 namespace {
 
-bool FollowsSchedule(const Request& request, std::uint64_t id) {
-  Client& client = *request.client;
-  if (client.memory->is_gateway()) return RenewalPattern::IsReportedAsScheduled(request.caller);
-  return client.renewals.Observe(id, RenewalPattern::Clock::now());
+bool FollowsSchedule(const Request& request) {
+  return request.client->memory->is_gateway() &&
+         RenewalPattern::IsReportedAsScheduled(request.caller);
 }
 
 // An error is not reported here, because it recurs when the renewal is applied.
@@ -25,9 +24,9 @@ std::optional<storage::Lease> FindLeaseInMemory(const storage::StateMachine& sta
 
 }  // namespace
 
-std::optional<RenewalBatcher::Arrival> ObserveRenewal(const Request& request, std::uint64_t id,
-                                                      const Replica& replica) {
-  if (!FollowsSchedule(request, id) || replica.core().role() != raft::Role::kLeader) {
+std::optional<RenewalBatcher::Arrival> HoldableRenewal(const Request& request, std::uint64_t id,
+                                                       const Replica& replica) {
+  if (!FollowsSchedule(request) || replica.core().role() != raft::Role::kLeader) {
     return std::nullopt;
   }
   const storage::StateMachine& state = replica.state();

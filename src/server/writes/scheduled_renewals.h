@@ -11,10 +11,9 @@ namespace quorate::server {
 class Replica;
 struct Request;
 
-// Call it once for each renewal of a lease, because it records the renewal in its connection.
 // Returns nullopt unless the renewal follows a schedule, and the lease is in memory and may be
 // renewed without a check of its keys. For the event loop's thread.
-std::optional<RenewalBatcher::Arrival> ObserveRenewal(const Request& request, std::uint64_t id,
-                                                      const Replica& replica);
+std::optional<RenewalBatcher::Arrival> HoldableRenewal(const Request& request, std::uint64_t id,
+                                                       const Replica& replica);
 
 }  // namespace quorate::server

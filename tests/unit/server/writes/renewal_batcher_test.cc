@@ -18,45 +18,47 @@ using namespace std::chrono_literals;
 constexpr RenewalPattern::Clock::time_point kOpened(100s);
 
 TEST(RenewalPatternTest, OneLeaseOnAScheduleMayWait) {
-  RenewalPattern pattern(kOpened);
-  for (int turn = 1; turn <= 3; ++turn) EXPECT_TRUE(pattern.Observe(7, kOpened + turn * 3s));
+  RenewalPattern pattern;
+  for (int turn = 1; turn <= 3; ++turn)
+    EXPECT_TRUE(pattern.Observe(7, kOpened, kOpened + turn * 3s));
 }
 
-TEST(RenewalPatternTest, ANewConnectionDoesNotWaitEvenOverASlowLink) {
+TEST(RenewalPatternTest, ANewStreamDoesNotWaitEvenOverASlowLink) {
   for (const auto age : {0ms, 30ms, 900ms}) {
-    EXPECT_FALSE(RenewalPattern(kOpened).Observe(7, kOpened + age));
+    EXPECT_FALSE(RenewalPattern().Observe(7, kOpened, kOpened + age));
   }
 }
 
 TEST(RenewalPatternTest, LeasesInTurnDoNotWaitAtAnyPace) {
   for (const auto pace : {1ms, 300ms, 5000ms}) {
-    RenewalPattern pattern(kOpened);
-    pattern.Observe(1, kOpened);
+    RenewalPattern pattern;
+    pattern.Observe(1, kOpened, kOpened);
     for (int turn = 1; turn < 10; ++turn) {
-      EXPECT_FALSE(
-          pattern.Observe(1 + static_cast<std::uint64_t>(turn % 2), kOpened + turn * pace));
+      EXPECT_FALSE(pattern.Observe(1 + static_cast<std::uint64_t>(turn % 2), kOpened,
+                                   kOpened + turn * pace));
     }
   }
 }
 
 TEST(RenewalPatternTest, OneLeaseInALoopDoesNotWait) {
-  RenewalPattern pattern(kOpened);
-  for (int turn = 0; turn < 100; ++turn) EXPECT_FALSE(pattern.Observe(7, kOpened + turn * 60ms));
+  RenewalPattern pattern;
+  for (int turn = 0; turn < 100; ++turn)
+    EXPECT_FALSE(pattern.Observe(7, kOpened, kOpened + turn * 60ms));
 }
 
 TEST(RenewalPatternTest, AClientThatReplacesItsLeaseWaitsAgainLater) {
-  RenewalPattern pattern(kOpened);
-  pattern.Observe(7, kOpened + 3s);
-  EXPECT_FALSE(pattern.Observe(8, kOpened + 6s));
-  EXPECT_TRUE(pattern.Observe(8, kOpened + 9s));
+  RenewalPattern pattern;
+  pattern.Observe(7, kOpened, kOpened + 3s);
+  EXPECT_FALSE(pattern.Observe(8, kOpened, kOpened + 6s));
+  EXPECT_TRUE(pattern.Observe(8, kOpened, kOpened + 9s));
 }
 
-TEST(RenewalPatternTest, AGatewayReportsOnlyScheduledRenewals) {
-  constexpr std::uint64_t kCaller = 0x1000;
-  RenewalPattern pattern(RenewalPattern::Clock::now() - 2s);
-  EXPECT_TRUE(RenewalPattern::IsReportedAsScheduled(pattern.ObserveAsGateway(7, kCaller)));
-  EXPECT_EQ(pattern.ObserveAsGateway(8, kCaller), kCaller);
-  EXPECT_FALSE(RenewalPattern::IsReportedAsScheduled(kCaller));
+TEST(RenewalPatternTest, ACallerThatOpensAStreamForEachRenewalDoesNotWait) {
+  RenewalPattern pattern;
+  for (int turn = 1; turn <= 3; ++turn) {
+    const auto now = kOpened + turn * 3s;
+    EXPECT_FALSE(pattern.Observe(7, now, now));
+  }
 }
 
 // Holds and releases renewals as the Replica does.
