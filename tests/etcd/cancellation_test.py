@@ -96,6 +96,27 @@ class WithLostReply(EtcdTest):
         network.heal()
         wait_until(lambda: keys() == 1, 15, "the removal of the key")
 
+    def test_a_late_withdrawal_does_not_release_the_lock_of_a_repeated_call(self):
+        leader = self.cluster.leader()
+        stalled = self.cluster[leader.id % 3 + 1]
+        first, second = self.grpc(stalled), self.grpc(leader)
+        held, lease, third = (second.call("LeaseGrant", TTL=600).ID for _ in range(3))
+        second.call("Lock", name="gate", lease=held)
+        call = first.start("Lock", name="gate", lease=lease)
+        wait_until(lambda: first.call("Range", key="gate/", range_end="gate0").count == 2, 30, "the waiter's key")
+        stalled.pause()
+        try:
+            call.cancel()
+            second.call("LeaseRevoke", ID=held)
+            key = second.call("Lock", name="gate", lease=lease).key
+        finally:
+            stalled.resume()
+        rival = first.start("Lock", name="gate", lease=third)
+        self.assertRaises(TimeoutError, rival.receive, 2)
+        self.assertEqual(second.call("Range", key=key).count, 1)
+        second.call("Unlock", key=key)
+        rival.result()
+
 
 if __name__ == "__main__":
     unittest.main()

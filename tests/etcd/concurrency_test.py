@@ -132,7 +132,8 @@ class ElectionTest(QueueTest):
         second, _, _ = self.join("e", "Campaign", value="next")
         self.client.call("Proclaim", leader=first, value="two")
         self.assertEqual(self.client.call("Campaign", name="e", lease=lease, value="three").leader, first)
-        self.assertEqual([observer.receive().kv.value for _ in range(2)], [b"two", b"three"])
+        # The repeated Campaign first raises the key's version.
+        self.assertEqual([observer.receive().kv.value for _ in range(3)], [b"two", b"two", b"three"])
         self.client.call("Resign", leader={**first, "rev": first.rev + 1})
         self.assert_waits(second)
         self.client.call("Resign", leader=first)

@@ -48,9 +48,7 @@ class Contender : public WaitingCall {
   Entry entry_;
   std::string native_key_;
   std::uint64_t create_revision_ = 0;  // 0 until the key is known to be in the queue
-  // True if the lease was already first before this call, whose failure must then not remove it.
-  bool held_before_ = false;
-  bool polls_ = false;  // the user has no permission to watch
+  bool polls_ = false;                 // the user has no permission to watch
   bool withdrawing_ = false;
   int failed_writes_ = 0;
 };
