@@ -40,8 +40,12 @@ Validation<> ValidateDates(const X509& certificate) {
       &certificate, expired ? X509_V_ERR_CERT_HAS_EXPIRED : X509_V_ERR_CERT_NOT_YET_VALID));
 }
 
-void ApplyToOpenConnections(const std::shared_ptr<const Credentials>& loaded) {
-  EndRevokedConnections(loaded->ca_file(), {loaded, SSL_CTX_get_cert_store(loaded->context())});
+// Revocation lists always apply, but only a reload that was accepted removes CAs. A node's gateways
+// open its files at any time, even files that the node has rejected as unusable.
+void ApplyToOpenConnections(const std::shared_ptr<const Credentials>& loaded,
+                            bool drops_missing_cas) {
+  EndRevokedConnections(loaded->ca_file(), {loaded, SSL_CTX_get_cert_store(loaded->context())},
+                        drops_missing_cas);
 }
 
 }  // namespace
@@ -125,7 +129,7 @@ tl::expected<std::shared_ptr<ReloadableCredentials>, std::string> ReloadableCred
   const Stamps before = StampsOf(files);
   auto loaded = Credentials::Load(files);
   if (!loaded) return tl::make_unexpected(loaded.error());
-  ApplyToOpenConnections(*loaded);
+  ApplyToOpenConnections(*loaded, /*drops_missing_cas=*/false);
   return std::shared_ptr<ReloadableCredentials>(
       new ReloadableCredentials(files, before, *std::move(loaded)));
 }
@@ -158,30 +162,32 @@ tl::expected<bool, std::string> ReloadableCredentials::Reload() {
     seen_stamps_ = now;
     if (now == loaded_stamps_) return false;
   }
-  auto loaded = LoadReplacement();
-  if (loaded) ApplyToOpenConnections(*loaded);
+  auto loaded = Credentials::Load(files_);
+  const Validation<> valid =
+      loaded ? ValidateReplacement(**loaded) : tl::make_unexpected(loaded.error());
+  if (loaded) ApplyToOpenConnections(*loaded, /*drops_missing_cas=*/valid.has_value());
   const MutexLock lock(mutex_);
-  reported_error_ = loaded ? std::string() : loaded.error();
-  if (!loaded) return tl::make_unexpected(loaded.error());
+  if (loaded) last_loaded_ = *loaded;
+  reported_error_ = valid ? std::string() : valid.error();
+  if (!valid) return tl::make_unexpected(valid.error());
   credentials_ = *std::move(loaded);
   loaded_stamps_ = now;
   return true;
 }
 
-Credentials::Loaded ReloadableCredentials::LoadReplacement() const {
-  const OpenSslUse openssl;  // Load() checks it
-  auto loaded = Credentials::Load(files_);
-  if (!loaded) return loaded;
+Validation<> ReloadableCredentials::ValidateReplacement(const Credentials& loaded) const {
+  const OpenSslUse openssl;
+  if (!openssl) return tl::make_unexpected("the process is exiting");
   const auto old = Get();
   const auto& own = old->own_certificate();
   Validation<> valid;
   if (files_.external) {
-    valid = ValidateDates(*SSL_CTX_get0_certificate((*loaded)->context()));
+    valid = ValidateDates(*SSL_CTX_get0_certificate(loaded.context()));
   } else if (own && own->identity && own->identity->member != 0) {
-    valid = (*loaded)->ValidateForMember(*own->identity);
+    valid = loaded.ValidateForMember(*own->identity);
   }
   if (!valid) return tl::make_unexpected(files_.certificate + ": the certificate " + valid.error());
-  return loaded;
+  return {};
 }
 
 ReloadableCredentials::Stamps ReloadableCredentials::StampsOf(const Files& files) {

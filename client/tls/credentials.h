@@ -57,7 +57,8 @@ class Credentials {
 };
 
 // Holds the credentials from the last successful load of the files. Each such load ends the open
-// connections of revoked certificates (revocation_watch.h). Thread-safe.
+// connections of revoked certificates, and a reload those of removed CAs (revocation_watch.h).
+// Thread-safe.
 class ReloadableCredentials {
  public:
   static tl::expected<std::shared_ptr<ReloadableCredentials>, std::string> Open(const Files& files);
@@ -88,11 +89,14 @@ class ReloadableCredentials {
         loaded_stamps_(stamps),
         seen_stamps_(stamps) {}
   static Stamps StampsOf(const Files& files);
-  Credentials::Loaded LoadReplacement() const QUORATE_EXCLUDES(mutex_);
+  Validation<> ValidateReplacement(const Credentials& loaded) const QUORATE_EXCLUDES(mutex_);
 
   const Files files_;
   mutable Mutex mutex_;
   std::shared_ptr<const Credentials> credentials_ QUORATE_GUARDED_BY(mutex_);
+  // Keeps the revocation lists of the newest files in force, even if their certificate was
+  // rejected.
+  std::shared_ptr<const Credentials> last_loaded_ QUORATE_GUARDED_BY(mutex_);
   // The stamps of the files that `credentials_` came from.
   Stamps loaded_stamps_ QUORATE_GUARDED_BY(mutex_);
   // The stamps at the last call.

@@ -72,6 +72,25 @@ bool IsAnyListed(const STACK_OF(X509) * chain, X509_STORE_CTX* check) {
   return listed;
 }
 
+bool IsTrusted(const X509* certificate, X509_STORE_CTX* check) {
+  STACK_OF(X509)* const named =
+      X509_STORE_CTX_get1_certs(check, X509_get_subject_name(certificate));
+  bool found = false;
+  for (int i = 0; i < sk_X509_num(named) && !found; ++i) {
+    found = X509_PUBKEY_eq(X509_get_X509_PUBKEY(sk_X509_value(named, i)),
+                           X509_get_X509_PUBKEY(certificate)) == 1;
+  }
+  sk_X509_pop_free(named, X509_free);
+  return found;
+}
+
+std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> LookupIn(X509_STORE& trusted) {
+  std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
+                                                                        &X509_STORE_CTX_free);
+  X509_STORE_CTX_init(check.get(), &trusted, nullptr, nullptr);
+  return check;
+}
+
 }  // namespace
 
 int RevocationCallback(int preverified, X509_STORE_CTX* check) {
@@ -82,10 +101,18 @@ int RevocationCallback(int preverified, X509_STORE_CTX* check) {
 }
 
 bool IsRevoked(const STACK_OF(X509) * chain, X509_STORE& trusted) {
-  const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
-                                                                              &X509_STORE_CTX_free);
-  X509_STORE_CTX_init(check.get(), &trusted, nullptr, nullptr);
-  return IsAnyListed(chain, check.get());
+  return IsAnyListed(chain, LookupIn(trusted).get());
+}
+
+bool HasTrustAnchor(const STACK_OF(X509) * chain, X509_STORE& trusted) {
+  const auto check = LookupIn(trusted);
+  ERR_set_mark();  // keys of different types are not an error of this connection
+  bool found = false;
+  for (int i = 0; i < sk_X509_num(chain) && !found; ++i) {
+    found = IsTrusted(sk_X509_value(chain, i), check.get());
+  }
+  ERR_pop_to_mark();
+  return found;
 }
 
 }  // namespace quorate::tls

@@ -1,4 +1,4 @@
-// Checks certificates against the revocation lists (CRLs) in the CA file.
+// Checks certificates against the revocation lists (CRLs) in the CA file, and against its changes.
 #pragma once
 
 #include <openssl/x509.h>
@@ -15,5 +15,9 @@ int RevocationCallback(int preverified, X509_STORE_CTX* check);
 
 // Applies the same rule to a chain that was verified earlier.
 bool IsRevoked(const STACK_OF(X509) * chain, X509_STORE& trusted);
+
+// True if `trusted` has a certificate with the name and the key of one in a chain that was verified
+// earlier. A CA that was only reissued therefore still counts.
+bool HasTrustAnchor(const STACK_OF(X509) * chain, X509_STORE& trusted);
 
 }  // namespace quorate::tls

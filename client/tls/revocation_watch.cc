@@ -24,10 +24,24 @@ struct RevocationWatch::Connection {
   std::string ca_file;
   std::unique_ptr<STACK_OF(X509), Free> chain;
   int socket = -1;
-  std::atomic<bool> revoked = false;
+  std::atomic<const char*> problem = nullptr;
 };
 
 namespace {
+
+struct LoadedTrust {
+  std::weak_ptr<X509_STORE> store{};
+  bool drops_missing_cas = false;
+};
+
+const char* FindChainProblem(const STACK_OF(X509) * chain, const LoadedTrust& trust) {
+  const OpenSslUse openssl;
+  const std::shared_ptr<X509_STORE> store = trust.store.lock();
+  if (!openssl || store == nullptr) return nullptr;
+  if (IsRevoked(chain, *store)) return "has been revoked";
+  const bool is_dropped = trust.drops_missing_cas && !HasTrustAnchor(chain, *store);
+  return is_dropped ? "is signed by a CA that is no longer trusted" : nullptr;
+}
 
 // The watched connections of this process. Each connection meets each load: the later of Add() and
 // Apply() checks it. Checks run without the mutex, because they may verify signatures.
@@ -36,13 +50,13 @@ class WatchedConnections {
   using Pointer = std::shared_ptr<RevocationWatch::Connection>;
 
   void Add(const Pointer& connection) {
-    std::shared_ptr<X509_STORE> trusted;
+    LoadedTrust trust;
     {
       const MutexLock lock(mutex_);
       connections_.insert(connection);
-      trusted = latest_[connection->ca_file].lock();
+      trust = latest_[connection->ca_file];
     }
-    if (trusted != nullptr) EndIfRevoked(connection, *trusted);
+    EndIfRevoked(connection, trust);
   }
 
   void Remove(const Pointer& connection) {
@@ -50,36 +64,38 @@ class WatchedConnections {
     connections_.erase(connection);
   }
 
-  void Apply(const std::string& ca_file, const std::shared_ptr<X509_STORE>& trusted) {
+  void Apply(const std::string& ca_file, const LoadedTrust& trust) {
     std::vector<Pointer> affected;
     {
       const MutexLock lock(mutex_);
-      latest_[ca_file] = trusted;
+      latest_[ca_file] = trust;
       for (const Pointer& connection : connections_) {
         if (connection->ca_file == ca_file) affected.push_back(connection);
       }
     }
-    for (const Pointer& connection : affected) EndIfRevoked(connection, *trusted);
+    for (const Pointer& connection : affected) EndIfRevoked(connection, trust);
   }
 
  private:
-  void EndIfRevoked(const Pointer& connection, X509_STORE& trusted) QUORATE_EXCLUDES(mutex_) {
-    if (const OpenSslUse openssl; !openssl || !IsRevoked(connection->chain.get(), trusted)) return;
+  void EndIfRevoked(const Pointer& connection, const LoadedTrust& trust) QUORATE_EXCLUDES(mutex_) {
+    const char* const problem = FindChainProblem(connection->chain.get(), trust);
+    if (problem == nullptr) return;
     const MutexLock lock(mutex_);
     if (!connections_.contains(connection)) return;  // its descriptor may have been reused
-    connection->revoked = true;
+    connection->problem = problem;
     ::shutdown(connection->socket, SHUT_RDWR);
   }
 
   Mutex mutex_;
   std::set<Pointer> connections_ QUORATE_GUARDED_BY(mutex_);
-  std::map<std::string, std::weak_ptr<X509_STORE>> latest_ QUORATE_GUARDED_BY(mutex_);  // by file
+  std::map<std::string, LoadedTrust> latest_ QUORATE_GUARDED_BY(mutex_);  // by file
 };
 
 }  // namespace
 
-void EndRevokedConnections(const std::string& ca_file, const std::shared_ptr<X509_STORE>& trusted) {
-  PerProcess<WatchedConnections>().Apply(ca_file, trusted);
+void EndRevokedConnections(const std::string& ca_file, const std::shared_ptr<X509_STORE>& trusted,
+                           bool drops_missing_cas) {
+  PerProcess<WatchedConnections>().Apply(ca_file, {trusted, drops_missing_cas});
 }
 
 RevocationWatch::RevocationWatch(const std::string& ca_file, STACK_OF(X509) * chain, int socket)
@@ -94,8 +110,8 @@ RevocationWatch::~RevocationWatch() {
   PerProcess<WatchedConnections>().Remove(connection_);
 }
 
-bool RevocationWatch::revoked() const {
-  return connection_->revoked;
+const char* RevocationWatch::problem() const {
+  return connection_->problem;
 }
 
 }  // namespace quorate::tls

@@ -2,11 +2,13 @@
 // Reading order:
 //
 //   stream.h              this file: a connection with one interface for plaintext and TLS
+//   socket_bio.h          how OpenSSL reads and writes the socket
+//   failure_reasons.h     why a TLS connection has failed
 //   pipe.h                a connection inside one process. pipe_listener.h opens it
 //   credentials.h         loads and reloads the CA, certificate and key files
 //   certificate.h         the identity in a certificate, and which identities are accepted
 //   revocation.h          certificate revocation lists
-//   revocation_watch.h    ends the open connections of revoked certificates
+//   revocation_watch.h    ends the open connections of revoked certificates and removed CAs
 //   certificate_expiry.h  when certificates and revocation lists expire
 //   signature.h           signs messages with a certificate's key, and verifies them
 //   alpn.h                negotiates HTTP/2

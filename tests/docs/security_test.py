@@ -180,7 +180,11 @@ class MutualTls(Recipe):
         self.install_and_reload("step")
         self.wait_for_certificates("new-certs")
         self.works("quorate put key value")
+        connections = [self.connect("client", machine) for machine in self.machines]
         self.install_and_reload("new-certs")
+        for outdated in connections:
+            with self.assertRaises(wire.Lost):
+                wait_until(lambda: not outdated.get(b"key", "strong", 30_000), TIMEOUT_SECONDS, "still open", 0.1)
         self.operator.run("export QUORATE_TLS_AUTHORITY=new-certs/authority.crt")
         self.eventually(f"{certificate_of('client')} ! {QUICK_GET}")
         self.expect_mutual_tls()

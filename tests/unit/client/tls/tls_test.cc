@@ -323,6 +323,54 @@ TEST(Tls, ALoadedRevocationFailsAHandshakeThatBeganBeforeIt) {
   EXPECT_EQ(link.accepts.DescribeError({}), "its certificate has been revoked");
 }
 
+TEST(Tls, ANodeWhoseOwnCertificateIsRevokedAppliesTheOtherRevocations) {
+  const Certificates prod("prod");
+  const Files revoked = prod.Client();
+  const Files node = prod.Member(1);
+  const auto credentials = ReloadableCredentials::Open(node).value();
+  Link open(revoked, node);
+  Link other(prod.Client(), node);
+  Link later(revoked, node);
+  for (Link* link : {&open, &other}) link->Handshake();
+  prod.Revoke(revoked);
+  prod.Revoke(node);
+  ASSERT_FALSE(credentials->Reload());
+  EXPECT_EQ(WriteError(other.accepts), "");
+  EXPECT_EQ(WriteError(open.accepts), "its certificate has been revoked");
+  later.Handshake();
+  EXPECT_FALSE(later.accepts.ready());
+}
+
+TEST(Tls, AReloadBreaksTheConnectionsOfARemovedAuthority) {
+  const Certificates old("prod");
+  const Certificates next("prod");
+  Files node = next.Member(1);
+  node.ca = old.directory() + "/trusted";
+  const auto trust = [&node](std::initializer_list<const Certificates*> authorities) {
+    std::ofstream file(node.ca);
+    for (const Certificates* one : authorities) file << std::ifstream(one->Nobody().ca).rdbuf();
+  };
+  trust({&old, &next});
+  const auto credentials = ReloadableCredentials::Open(node).value();
+  Files outdated = old.Client();
+  outdated.ca = next.Nobody().ca;
+  Link of_old(outdated, node);
+  Link of_next(next.Client(), node);
+  for (Link* link : {&of_old, &of_next}) link->Handshake();
+
+  trust({&old});  // The node rejects this file, because it lacks the node's own CA.
+  EXPECT_FALSE(credentials->Reload());
+  const auto of_gateway = ReloadableCredentials::Open(node).value();
+  EXPECT_EQ(WriteError(of_next.accepts), "");
+  EXPECT_EQ(WriteError(of_old.accepts), "");
+
+  trust({&next});
+  ASSERT_TRUE(credentials->Reload().value());
+  EXPECT_EQ(WriteError(of_next.accepts), "");
+  EXPECT_EQ(WriteError(of_old.accepts),
+            "its certificate is signed by a CA that is no longer trusted");
+}
+
 // The authorities have the same name, as during a change from one to the other.
 TEST(Tls, AnAuthorityNeedsNoListBesideOneThatHasOne) {
   const Certificates old("prod");
