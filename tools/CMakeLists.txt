@@ -1,8 +1,9 @@
 # `quorate`, the command line. All but main.cc is a library, so that unit tests can link the parts.
 quorate_library(quorate_tools
   completion.cc foreign_usage.cc
-  auth/authority_lock.cc auth/certificate_authority.cc auth/certs.cc auth/certs_create.cc auth/session.cc auth/session_list.cc
-  auth/users_and_roles.cc
+  auth/authority_lock.cc auth/certificate_authority.cc auth/certs.cc auth/certs_create.cc auth/pem_files.cc
+  auth/replaced_certificates.cc auth/session.cc auth/session_list.cc
+  auth/show_access.cc auth/users_and_roles.cc
   backup/backup.cc backup/backup_file.cc backup/backup_series.cc backup/backup_source.cc
   backup/directory_lock.cc backup/read_back.cc
   bench/bench.cc bench/load.cc bench/watch_load.cc bench/workload.cc bench/written_keys.cc
@@ -19,7 +20,8 @@ quorate_library(quorate_tools
   export/spreadsheet.cc
   import/consul.cc import/csv.cc import/csv_reader.cc import/debian.cc import/detection.cc import/dump_check.cc import/env.cc
   import/etcd.cc import/etcd_v2.cc import/format.cc import/import.cc import/json.cc import/json_input.cc import/json_plain.cc
-  import/json_stream_reader.cc import/lines.cc import/properties.cc import/record_sink.cc import/redis.cc import/report.cc
+  import/json_stream_reader.cc import/lines.cc
+  import/properties.cc import/record_sink.cc import/redis.cc import/report.cc
   import/base64_evidence.cc import/source.cc import/ttl.cc
   kv/change_command.cc kv/child.cc kv/deferred_suspension.cc kv/delete_range.cc kv/explain.cc kv/get.cc kv/lock.cc kv/scan.cc
   kv/transaction_text.cc kv/txn.cc kv/watch.cc

@@ -1,10 +1,13 @@
 // tools/auth: the commands for authentication and access control. Reading order:
 //
 //   users_and_roles.cc       user, role, access, whoami: users, passwords, permissions and quotas
+//   show_access.h            prints users and roles
 //   certs.cc                 certs: creates, revokes and prints TLS certificates
 //   certs_create.h           certs create: decides which certificates to issue or renew
 //   certificate_authority.h  the CA that both use
-//   authority_lock.h         serializes parallel runs of both
+//   replaced_certificates.h  the earlier certificates of each name, for its revocation
+//   pem_files.h              reads and writes the CA's files
+//   authority_lock.h         serializes parallel runs of certs
 //   session.cc               session revoke: ends client sessions
 //   session_list.h           session list: sessions, and the holder and waiters of a lock
 #pragma once
@@ -52,9 +55,9 @@ class CertificateAuthority {
                             const std::vector<std::string>& hosts,
                             std::chrono::hours validity) const;
 
-  // Adds the certificate that is now in each NAME.crt to the revocation list (CRL), which follows
-  // the certificates in authority.crt. Returns an empty string on success. Otherwise it returns the
-  // error message and leaves the list unchanged.
+  // Adds the certificate in each NAME.crt, and those that Renew() has replaced, to the revocation
+  // list (CRL), which follows the certificates in authority.crt. Returns an empty string on
+  // success. Otherwise it returns the error message and leaves the list unchanged.
   std::string Revoke(const std::vector<std::string>& names) const;
 
   // Copies the certificates of authority.crt to authority.pem, unless that file is up to date. It
@@ -78,6 +81,7 @@ class CertificateAuthority {
   static Parsed<std::string> Write(const std::string& path, X509& certificate, EVP_PKEY& key);
   Parsed<Certificate> Read(const std::string& name) const;
   Parsed<std::string> IssueWithNewKey(const CertificateSpec& spec) const;
+  std::string AddNameToCrl(const std::string& name, ASN1_TIME* since, X509_CRL& list) const;
 
   std::string directory_;
   Key key_;

@@ -168,9 +168,8 @@ std::vector<Command> AddCerts(Syntax app) {
       .Required()
       .NotInConfig();
   revoke.Footer(
-      "The revocation list is stored in authority.crt, after the CA certificate. Revoke before "
-      "you\n"
-      "renew, because this command revokes the certificates that are currently in the files.\n"
+      "Each name's current certificate is revoked, with those that its renewals have replaced.\n"
+      "The revocation list is stored in authority.crt, after the CA certificate.\n"
       "Examples:\n"
       "  quorate certs revoke certs shop member4");
   Syntax show = certs.Subcommand("show", "Show the certificates and revocation lists in a file");

@@ -10,7 +10,7 @@
 #include <utility>
 
 #include "client/tls/password.h"
-#include "src/format/column_width.h"
+#include "tools/auth/show_access.h"
 #include "tools/common/command.h"
 #include "tools/common/credential_files.h"
 #include "tools/common/output.h"
@@ -37,39 +37,6 @@ struct RoleArguments {
 
 // Parsing and formatting.
 
-template <typename AnyGrant>
-std::string PermissionNames(const AnyGrant& grant) {
-  std::string text;
-  for (const auto& [has, name] :
-       {std::pair(grant.read, "read"), {grant.write, "write"}, {grant.watch, "watch"}}) {
-    if (has) text.append(text.empty() ? "" : ",").append(name);
-  }
-  return text;
-}
-
-// "read,write:shop/"
-std::string ToText(const Grant& grant) {
-  return PermissionNames(grant) + ":" + Escape(grant.prefix);
-}
-
-// This form is not valid for --grant, which would take the range for a prefix.
-std::string DescribeRangeGrant(const RangeGrant& grant) {
-  if (!grant.last) return PermissionNames(grant) + " on key " + Escape(grant.first);
-  if (grant.last->empty()) return PermissionNames(grant) + " from key " + Escape(grant.first);
-  return PermissionNames(grant) + " on [" + Escape(grant.first) + ", " + Escape(*grant.last) + ")";
-}
-
-Json RangeGrantJson(const RangeGrant& grant) {
-  Json json = {{"read", grant.read}, {"write", grant.write}, {"watch", grant.watch}};
-  if (grant.last) {
-    AddBytes(json, "first", grant.first);
-    AddBytes(json, "last", *grant.last);
-  } else {
-    AddBytes(json, "key", grant.first);
-  }
-  return json;
-}
-
 Parsed<Grant> ParseGrant(const std::string& text) {
   const std::size_t colon = text.find(':');
   const auto invalid = [&] {
@@ -92,137 +59,6 @@ Parsed<Grant> ParseGrant(const std::string& text) {
   }
   if (!grant.read && !grant.write && !grant.watch) return invalid();
   return grant;
-}
-
-template <typename Names>
-std::string Joined(const Names& names) {
-  std::string all;
-  for (const std::string& name : names) all.append(all.empty() ? "" : ", ").append(name);
-  return all;
-}
-
-std::string DescribePermissions(const Role& role) {
-  if (role.administers) return "everything";
-  std::vector<std::string> grants;
-  if (role.backup) grants.emplace_back("backups");
-  std::transform(role.grants.begin(), role.grants.end(), std::back_inserter(grants), ToText);
-  for (const RangeGrant& grant : role.ranges) grants.push_back(DescribeRangeGrant(grant));
-  return grants.empty() ? "nothing" : Joined(grants);
-}
-
-std::string DescribeLimits(const UserLimits& limits) {
-  std::vector<std::string> all;
-  const auto add = [&all](std::uint64_t limit, const char* what) {
-    if (limit != 0) all.push_back(Grouped(limit) + " " + what);
-  };
-  add(limits.requests_per_second, "requests/s");
-  add(limits.bytes_per_second, "bytes/s");
-  add(limits.connections, "connections");
-  add(limits.watches, "watches");
-  return all.empty() ? "-" : Joined(all);
-}
-
-Json AsJson(const Access& access) {
-  Json json;
-  json["asked_by"] = access.asked_by.empty() ? Json() : Json(access.asked_by);
-  json["administers"] = access.administers;
-  json["enforced"] = access.enforced;
-  json["index"] = access.index;
-  json["users"] = Json::array();
-  for (const User& user : access.users) {
-    json["users"].push_back({{"name", user.name},
-                             {"roles", user.roles},
-                             {"has_secret", user.has_secret},
-                             {"requests_per_second", user.limits.requests_per_second},
-                             {"bytes_per_second", user.limits.bytes_per_second},
-                             {"connections", user.limits.connections},
-                             {"watches", user.limits.watches}});
-  }
-  json["roles"] = Json::array();
-  for (const Role& role : access.roles) {
-    Json one = {{"name", role.name}, {"administers", role.administers}, {"grants", Json::array()}};
-    if (role.backup) one["backup"] = true;
-    for (const Grant& grant : role.grants) {
-      Json allowed = {{"read", grant.read}, {"write", grant.write}, {"watch", grant.watch}};
-      AddBytes(allowed, "prefix", grant.prefix);
-      one["grants"].push_back(std::move(allowed));
-    }
-    for (const RangeGrant& grant : role.ranges) one["ranges"].push_back(RangeGrantJson(grant));
-    json["roles"].push_back(std::move(one));
-  }
-  json["error"] = nullptr;
-  return json;
-}
-
-// Commands.
-
-// Prints the access control state as JSON or with `print`, or prints the error.
-ExitCode ShowAccess(const Settings& settings, const Result<Access>& access,
-                    const std::function<void(const Access&)>& print) {
-  if (!access) return Report(settings, Json(), access.error());
-  settings.json ? PrintJsonReply(settings, AsJson(*access)) : print(*access);
-  return kExitOk;
-}
-
-void PrintIfNotEnforced(const Access& access) {
-  if (!access.enforced) {
-    std::printf("not enforced: everybody may do everything (quorate access on)\n");
-  }
-}
-
-ExitCode WhoAmI(const Settings& settings) {
-  Client client(settings.client_options());
-  return ShowAccess(settings, client.ReadAccess({.node = settings.node}), [](const Access& access) {
-    const std::string& user = access.asked_by;
-    if (user == "*") {
-      std::printf("cluster member (full access)\n");
-    } else if (user.empty()) {
-      std::printf("nobody: no client's certificate, and no name with a secret\n");
-    } else {
-      std::printf("%s\n", user.c_str());
-    }
-    const auto self = std::find_if(access.users.begin(), access.users.end(),
-                                   [&](const User& one) { return one.name == user; });
-    if (self == access.users.end()) {
-      if (access.enforced && user != "*") std::printf("not a user of this cluster\n");
-      return PrintIfNotEnforced(access);
-    }
-    for (const Role& role : access.roles) {
-      const auto& names = self->roles;
-      if (std::find(names.begin(), names.end(), role.name) == names.end()) continue;
-      std::printf("  role %s: %s\n", role.name.c_str(), DescribePermissions(role).c_str());
-    }
-    PrintIfNotEnforced(access);
-  });
-}
-
-ExitCode ListUsers(const Settings& settings) {
-  Client client(settings.client_options());
-  return ShowAccess(settings, client.ReadAccess({.node = settings.node}), [](const Access& access) {
-    const auto limits = [](const User& user) { return DescribeLimits(user.limits); };
-    const int name_width = ColumnWidth(20, access.users, &User::name);
-    const int limits_width = ColumnWidth(30, access.users, limits);
-    std::printf("%-*s  %-6s  %-*s  %s\n", name_width, "USER", "SECRET", limits_width, "LIMITS",
-                "ROLES");
-    for (const User& user : access.users) {
-      std::printf("%-*s  %-6s  %-*s  %s\n", name_width, user.name.c_str(),
-                  user.has_secret ? "yes" : "-", limits_width, limits(user).c_str(),
-                  Joined(user.roles).c_str());
-    }
-    PrintIfNotEnforced(access);
-  });
-}
-
-ExitCode ListRoles(const Settings& settings) {
-  Client client(settings.client_options());
-  return ShowAccess(settings, client.ReadAccess({.node = settings.node}), [](const Access& access) {
-    const int name_width = ColumnWidth(20, access.roles, &Role::name);
-    std::printf("%-*s  %s\n", name_width, "ROLE", "MAY");
-    for (const Role& role : access.roles) {
-      std::printf("%-*s  %s\n", name_width, role.name.c_str(), DescribePermissions(role).c_str());
-    }
-    PrintIfNotEnforced(access);
-  });
 }
 
 ExitCode ReportAccessChange(const Settings& settings, const Result<WriteReply>& result,
@@ -322,7 +158,7 @@ ExitCode SetUser(const Settings& settings, const UserArguments& arguments) {
   });
   if (result) LeaveOutMissingRoles(before, user);
   const ExitCode code = ReportAccessChange(
-      settings, result, "user " + user.name + " has the roles " + Joined(user.roles),
+      settings, result, "user " + user.name + " has the roles " + JoinNames(user.roles),
       arguments.new_secret ? stderr : stdout);
   if (code == kExitOk && arguments.new_secret) {
     std::fprintf(stderr, "generated password (it cannot be shown again):\n");
@@ -375,7 +211,7 @@ ExitCode SetRole(const Settings& settings, const RoleArguments& arguments) {
   for (const std::string& grant : arguments.grants) role.grants.push_back(*ParseGrant(grant));
   for (const Grant& grant : role.grants) {
     if (!grant.prefix.empty()) continue;
-    PrintError("warning: the grant '" + ToText(grant) +
+    PrintError("warning: the grant '" + DescribeGrant(grant) +
                "' has an empty prefix, so it covers all keys");
   }
   Client client(settings.client_options());
@@ -471,7 +307,7 @@ std::vector<Command> AddUser(Syntax app) {
       "Examples:\n"
       "  quorate user set anna --roles operators\n"
       "  quorate user set shop --roles shop --limits requests=5000,connections=20\n"
-      "  quorate user set sensor --roles sensors --new-secret > sensor.password");
+      "  quorate user set sensor --roles shop --new-secret > sensor.password");
   Syntax remove = user.Subcommand("remove", "Delete a user");
   remove.Option("name", arguments->name, "User name").Required().NotInConfig();
   remove.Footer("Examples:\n  quorate user remove sensor");

@@ -115,6 +115,32 @@ class Revocation(unittest.TestCase):
         wait_until(lambda: contenders() == 1, TIMEOUT, self.cluster.logs)
         self.assertTrue(native.put(b"k", b"v", TIMEOUT * 1000).ok, "the members' file has no list")
 
+    def test_a_revocation_includes_the_certificates_that_renewals_have_replaced(self):
+        self.start()
+        opened, contexts = [], []
+        for _ in range(3):
+            contexts.append(self.context("leaver"))
+            opened.append(self.native("leaver").socket)
+            self.cluster.certify("--clients", "leaver,stayer", "--renew")
+        stayer = self.native("stayer")
+        self.revoke("leaver")
+        self.reload()
+        self.assertTrue(all(map(ends, opened)))
+        for context in contexts:
+            with self.assertRaises((wire.NotSent, wire.Lost)):
+                self.enterContext(wire.Connection(self.node.address, TIMEOUT, tls=context)).put(b"k", b"v")
+        self.assertTrue(stayer.put(b"k", b"v", TIMEOUT * 1000).ok)
+
+    def test_a_node_that_is_revoked_itself_still_rejects_a_revoked_client(self):
+        self.start()
+        opened = self.native("leaver").socket
+        self.revoke("member1")
+        self.revoke("leaver")
+        self.reload()
+        self.assertTrue(ends(opened))
+        with self.assertRaises((wire.NotSent, wire.Lost)):
+            self.native("leaver").put(b"k", b"v")
+
     def test_no_session_can_be_resumed(self):
         self.start()
         for version in ssl.TLSVersion.TLSv1_2, ssl.TLSVersion.TLSv1_3:
