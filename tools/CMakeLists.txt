@@ -20,7 +20,7 @@ quorate_library(quorate_tools
   export/spreadsheet.cc
   import/consul.cc import/csv.cc import/csv_reader.cc import/debian.cc import/detection.cc import/dump_check.cc import/env.cc
   import/etcd.cc import/etcd_v2.cc import/format.cc import/import.cc import/json.cc import/json_input.cc import/json_plain.cc
-  import/json_stream_reader.cc import/lines.cc
+  import/json_stream_reader.cc import/lines.cc import/merged_databases.cc
   import/properties.cc import/record_sink.cc import/redis.cc import/report.cc
   import/base64_evidence.cc import/source.cc import/ttl.cc
   kv/change_command.cc kv/child.cc kv/deferred_suspension.cc kv/delete_range.cc kv/explain.cc kv/get.cc kv/lock.cc kv/scan.cc

@@ -10,6 +10,7 @@
 
 #include "tools/common/bulk_writer.h"
 #include "tools/import/export_marks.h"
+#include "tools/import/merged_databases.h"
 
 namespace quorate::tools {
 
@@ -52,6 +53,7 @@ class RecordSink {
   // Records an error of the input itself, which may have caused the first one.
   void ReplaceFailure(const std::string& reason) { failure_ = reason; }
 
+  MergedDatabases& databases() { return databases_; }
   ExportMarks& marks() { return marks_; }
   const ExportMarks& marks() const { return marks_; }
   std::uint64_t accepted() const { return accepted_; }
@@ -71,6 +73,7 @@ class RecordSink {
   std::function<bool(Record)> consume_;
   bool omit_attached_;
   ExportMarks marks_;
+  MergedDatabases databases_;
   bool from_etcd_ = false;
   std::uint64_t accepted_ = 0;
   std::uint64_t skipped_ = 0;

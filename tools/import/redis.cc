@@ -80,7 +80,14 @@ std::optional<Record> ConvertRedis(const JsonObject& object, RecordSink& sink) {
   if (!record || !ApplyExpiry(object, "", *record, sink)) return std::nullopt;
   DecodeIfBase64(object, record->value);
   if (!ApplyRedisTtl(object, *record, sink)) return std::nullopt;
-  if (const auto database = object.Number("db"); database != 0) {
+  const std::int64_t database = object.Number("db");
+  if (object.Has("db") && !sink.databases().Add(database, record->key)) {
+    sink.SkipUnsupported("from database " + std::to_string(database) +
+                         " skipped: another database has the same key. Dump each database by "
+                         "itself, and import it with its own --prefix");
+    return std::nullopt;
+  }
+  if (database != 0) {
     sink.CountLoss("from database " + std::to_string(database) +
                    ": all databases are merged into one key space");
   }

@@ -216,15 +216,29 @@ TEST(Import, ADumpOfRedisLosesWhatIsNoString) {
            "\n"
            R"({"db":0,"key":"h","ttl":-1,"type":"hash","value":{"f":"v"},"size":1})"
            "\n"
-           R"({"db":1,"key":"s","ttl":-1,"type":"string","value":"two","size":3})");
-  EXPECT_EQ(reading.records, (Pairs{{"s", "one"}, {"s", "two"}}));
+           R"({"db":1,"key":"t","ttl":-1,"type":"string","value":"two","size":3})");
+  EXPECT_EQ(reading.records, (Pairs{{"s", "one"}, {"t", "two"}}));
   EXPECT_EQ(reading.ttls, (std::vector<std::int64_t>{79'000, 0}));
   EXPECT_EQ(reading.skipped, 1u);
   std::string losses;
   for (const std::string& loss : reading.losses) losses += loss + "\n";
-  for (const char* part : {"type hash", "database 1", "duplicate key"}) {
+  for (const char* part : {"type hash", "database 1"}) {
     EXPECT_TRUE(Contains(losses, part)) << part << losses;
   }
+}
+
+TEST(Import, AKeyOfOneRedisDatabaseDoesNotOverwriteThatOfAnother) {
+  std::string dump;
+  for (const std::string_view one : {"2z", "2a", "2a", "0a", "0b", "2c", "1c", "1b", "2z", "0b"}) {
+    dump +=
+        std::format(R"({{"db":{0},"key":"{1}","type":"string","value":"{0}"}})", one[0], one[1]) +
+        "\n";
+  }
+  const ImportResult reading = Read(dump);
+  EXPECT_EQ(
+      reading.records,
+      (Pairs{{"z", "2"}, {"a", "2"}, {"a", "2"}, {"b", "0"}, {"c", "2"}, {"z", "2"}, {"b", "0"}}));
+  EXPECT_EQ(reading.skipped, 3u);
 }
 
 TEST(Import, ADumpOfRedisInOneObject) {
