@@ -99,6 +99,23 @@ class Lifecycle(RecordTest):
         self.wait_for_record(self.cluster, index)
 
 
+class PartialSnapshot(RecordTest):
+    prefix = "etcd/"
+
+    def is_recorded(self):
+        revision = self.grpc().call("Put", key="inside").header.revision
+        self.assertGreater(len(list(self.grpc().start("Snapshot"))), 0)
+        return (self.record() or {}).get("index", 0) >= revision
+
+    def test_a_snapshot_counts_only_if_it_has_all_keys(self):
+        self.assertTrue(self.is_recorded())
+        for outside in ("a", "etcd/", "etcd0", "z"):
+            self.expect(OK, "put", outside, "x")
+            self.assertFalse(self.is_recorded(), outside)
+            self.expect(OK, "del", outside)
+        self.assertTrue(self.is_recorded())
+
+
 class StaleNode(RecordTest):
     size = 2
 

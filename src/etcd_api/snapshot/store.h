@@ -55,6 +55,9 @@ class StoreView {
   virtual bool IsAdministrator(std::string_view user) const = 0;
   virtual bool MayBackUp(std::string_view user) const = 0;
 
+  // False if the store has other keys than those of ForEachKey(), or if they cannot be read. Keys
+  // of sessions do not count, because no backup restores them.
+  virtual bool CoversAllKeys() const = 0;
   // In key order. `revision` must be neither compacted nor in the future.
   virtual storage::Status ForEachKey(std::uint64_t revision,
                                      const Visitor<StoreKey>& visit) const = 0;

@@ -104,9 +104,11 @@ class StoreCall final : public Call::Listener, public std::enable_shared_from_th
       const bool permitted = is_backup ? (*view)->MayBackUp(user) : (*view)->IsAdministrator(user);
       if (!permitted) return finish(NoStoreAccessStatus(), 0);
       const std::uint64_t revision = (*view)->revision();
+      // A partial snapshot must not hide that the real backups have stopped.
+      const bool is_recorded = is_backup && (*view)->CoversAllKeys();
       StoreTask task{job, request, std::move(*view), header};
       task.header.set_revision(static_cast<std::int64_t>(revision));
-      finish(work(task), revision);
+      finish(work(task), is_recorded ? revision : 0);
     };
     if (method_.queue.Add(job_, std::move(run))) return;
     exchange_->Fail(EtcdError(Code::kResourceExhausted, "too many requests",
@@ -121,10 +123,11 @@ class StoreCall final : public Call::Listener, public std::enable_shared_from_th
     return true;
   }
 
-  void Finish(const Status& status, const std::uint64_t& revision) {
+  // `backup_index` is 0 unless the call counts as a backup.
+  void Finish(const Status& status, const std::uint64_t& backup_index) {
     while (status.ok() && SendMessage()) continue;
-    if (!status.ok() || !method_.is_backup) return exchange_->call->Finish(status);
-    EndAsBackup(exchange_, {.index = revision, .current_at = current_at_});
+    if (!status.ok() || backup_index == 0) return exchange_->call->Finish(status);
+    EndAsBackup(exchange_, {.index = backup_index, .current_at = current_at_});
   }
 
   void CancelJob() {

@@ -40,6 +40,7 @@ class LocalView final : public etcd_api::StoreView {
     return IsAdministrator(user) || access_.Get()->MayBackUp(user);
   }
 
+  bool CoversAllKeys() const override;
   storage::Status ForEachKey(std::uint64_t index,
                              const Visitor<etcd_api::StoreKey>& visit) const override;
   storage::Status ForEachDeletion(const Visitor<std::string_view>& visit) const override;
@@ -73,6 +74,15 @@ storage::Status LocalView::Load() {
     if (!access_.LoadRow(row.key(), row.stored())) return storage::FailForm();
   }
   return (*rows)->status();
+}
+
+bool LocalView::CoversAllKeys() const {
+  bool covers = true;
+  const auto check = [&covers](std::string_view, const storage::RecordHead& head,
+                               std::string_view) { return covers = covers && head.owner != 0; };
+  const std::string end = PrefixEnd(history_.prefix);
+  return Noted(view_->ForEach("", history_.prefix + '\0', check)) &&
+         (end.empty() || Noted(view_->ForEach(end, "", check))) && covers;
 }
 
 storage::Status LocalView::ForEachKey(std::uint64_t index,
