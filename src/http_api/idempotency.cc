@@ -12,17 +12,24 @@ namespace quorate::http_api {
 namespace {
 
 constexpr std::string_view kIdempotencyKey = "Idempotency-Key";
+// Go's HTTP client repeats a write that has either header.
+constexpr std::string_view kOlderIdempotencyKey = "X-Idempotency-Key";
+
+std::string_view IdempotencyHeaderOf(const HttpRequest& request) {
+  return request.HeaderCount(kIdempotencyKey) > 0 ? kIdempotencyKey : kOlderIdempotencyKey;
+}
 
 // The IETF draft asks for a quoted string, and most clients send a bare one.
 Parsed<std::string> ParseIdempotencyKey(const HttpRequest& request) {
   constexpr std::size_t kMaxBytes = 255;
-  const std::string_view text = request.Header(kIdempotencyKey);
+  const std::string_view header = IdempotencyHeaderOf(request);
+  const std::string_view text = request.Header(header);
   std::string key(text);
   if (text.size() >= 2 && text.starts_with('"') && text.ends_with('"')) {
     key.clear();
     for (std::size_t at = 1; at + 1 < text.size(); ++at) key += text[text[at] == '\\' ? ++at : at];
   }
-  if (request.HeaderCount(kIdempotencyKey) == 1 && !key.empty() && key.size() <= kMaxBytes) {
+  if (request.HeaderCount(header) == 1 && !key.empty() && key.size() <= kMaxBytes) {
     return key;
   }
   return tl::make_unexpected("a write takes one Idempotency-Key of 1 to 255 bytes, such as a UUID");
@@ -38,7 +45,7 @@ bool IsStoredOutcome(unsigned status) {
 
 bool IsKeyedWrite(const HttpRequest& request) {
   if (request.method == "GET" || request.method == "HEAD") return false;
-  if (request.HeaderCount(kIdempotencyKey) == 0) return false;
+  if (request.HeaderCount(IdempotencyHeaderOf(request)) == 0) return false;
   const bool keep_alive = request.method == "PATCH" && request.path().starts_with("/v1/leases/");
   return request.path().starts_with("/v1/") && !keep_alive;
 }
@@ -50,7 +57,8 @@ void ServeKeyedWrite(RouteHandler handler, const Exchange& exchange) {
   with_key.idempotency_key = *std::move(key);
   with_key.respond = exchange.respond.Through([exchange](HttpReply reply) {
     if (IsStoredOutcome(reply.status)) {
-      reply.headers.emplace_back(kIdempotencyKey, exchange.request.Header(kIdempotencyKey));
+      const HttpRequest& request = exchange.request;
+      reply.headers.emplace_back(kIdempotencyKey, request.Header(IdempotencyHeaderOf(request)));
     }
     exchange.respond(std::move(reply));
   });

@@ -45,6 +45,11 @@ def verdict_of(reply):
 
 
 class Repeats(ClusterTest):
+    def test_the_header_with_an_x_counts_too(self):
+        first = result_of(send(self.cluster[1], "PATCH", "keys/with-x?incr=1", None, X_Idempotency_Key="x-1"))
+        self.assertEqual(first[:2], (200, "x-1"))
+        self.assertEqual(add(self.cluster[2], "with-x", "x-1"), first)
+
     def test_every_node_returns_the_first_result_even_after_a_crash(self):
         first = add(self.cluster[1], "balance", "payment-1", 100)
         self.assertEqual(first[:2], (200, "payment-1"))
