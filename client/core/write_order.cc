@@ -103,15 +103,18 @@ TimePoint WriteOrder::EndOfWaitForReplies(Lane& lane, const Call& call, TimePoin
                                                     (call.times.deadline - since) / 3);
 }
 
-// One accepted write proves a leader. Under overload, a round is as large as the accepted part of
-// the last one, and doubles if that was all of it.
+// One accepted write proves a leader, or the end of a freeze. Under overload, a round is as large
+// as the accepted part of the last one, and doubles if that was all of it.
 void WriteOrder::StartRound(Lane& lane) {
   Recovery& recovery = *lane.recovery;
   if (recovery.rejected) {
     recovery.size = recovery.seeks_leader ? 1 : std::max<std::size_t>(recovery.ended, 1);
   } else {
     recovery.size *= 2;
-    if (recovery.seeks_leader || recovery.size >= lane.unsent.size()) return lane.recovery.reset();
+    const bool was_frozen = recovery.obstacle && recovery.obstacle->code == ErrorCode::kFrozen;
+    if (recovery.seeks_leader || was_frozen || recovery.size >= lane.unsent.size()) {
+      return lane.recovery.reset();
+    }
   }
   recovery.credit = recovery.size;
   recovery.ended = 0;

@@ -242,6 +242,45 @@ TEST_F(TimedWriteOrder, SmallWritesPassALargeOneForWhichTheNodeLacksMemory) {
   EXPECT_LT(watch.elapsed(), 600ms);
 }
 
+// The node behaves as it does for global keys: it needs 250 ms, or rejects a write at its deadline.
+TEST_F(TimedWriteOrder, SlowWritesRecoverFromABacklog) {
+  const Script slow = [this](FakeSession& session, const FakeRequest& request) {
+    wire::RequestHeader header;
+    EXPECT_TRUE(header.ParseFromString(request.header));
+    const milliseconds time(header.deadline_ms());
+    if (time < 250ms) return Rejecting(wire::OVERLOADED, {}, time)(session, request);
+    session.After(250ms, [=, this](FakeSession& later) { Execute(later, request); });
+  };
+  for (const wire::Code code : {wire::NO_LEADER, wire::FROZEN, wire::OVERLOADED}) {
+    Client client(ClientOptions().Timeout(500ms));
+    first_.SetScript(Rejecting(code));
+    second_.SetScript(Rejecting(wire::NO_LEADER));
+    Submit(client, 100, 10ms);
+    first_.SetScript(slow);
+    second_.SetScript(Rejecting(wire::NOT_LEADER, MakeHint(1, first_.address())));
+    Submit(client, 200, 10ms);
+    puts_.clear();
+    Submit(client, 100, 10ms);
+    for (auto& put : puts_) {
+      const Result<WriteReply> reply = put.get();
+      ASSERT_TRUE(reply) << wire::Code_Name(code) << ": " << reply.error();
+    }
+  }
+}
+
+TEST_F(TimedWriteOrder, OneAcceptedWriteEndsTheRoundsAfterAFreeze) {
+  Client client(ClientOptions());
+  first_.SetScript(Rejecting(wire::FROZEN));
+  Submit(client, 300, 1ms);
+  first_.SetScript([this](FakeSession& session, const FakeRequest& request) {
+    session.After(80ms, [=, this](FakeSession& later) { Execute(later, request); });
+  });
+  puts_.front().wait();
+  const Stopwatch watch;
+  ExpectAllInOrder();
+  EXPECT_LT(watch.elapsed(), 200ms);
+}
+
 TEST_F(TimedWriteOrder, WritesThatAreHeldUntilTheirDeadlinesHaveAKnownOutcome) {
   for (const auto& [rejection, error] : {std::pair(wire::FROZEN, ErrorCode::kFrozen),
                                          std::pair(wire::NO_LEADER, ErrorCode::kDeadline)}) {
