@@ -5,6 +5,7 @@
 #include "client/common/parse.h"
 #include "client/types/sign_in.h"
 #include "src/format/base64.h"
+#include "src/format/loopback.h"
 
 namespace quorate::gateway {
 namespace {
@@ -12,13 +13,6 @@ namespace {
 using boost::asio::ip::address;
 
 constexpr std::string_view kBasic = "basic ";
-
-bool IsLoopback(const address& from) {
-  if (from.is_loopback()) return true;
-  const bool mapped = from.is_v6() && from.to_v6().is_v4_mapped();
-  return mapped &&
-         boost::asio::ip::make_address_v4(boost::asio::ip::v4_mapped, from.to_v6()).is_loopback();
-}
 
 }  // namespace
 

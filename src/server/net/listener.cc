@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "src/format/loopback.h"
 #include "src/server/net/descriptor_shortage.h"
 
 namespace quorate::server {
@@ -137,7 +138,7 @@ std::string Listener::DescribeBound() const {
 
 bool Listener::IsLoopbackOnly() const {
   return std::ranges::all_of(
-      sockets_, [](const Socket& socket) { return socket.endpoint.address().is_loopback(); });
+      sockets_, [](const Socket& socket) { return IsLoopback(socket.endpoint.address()); });
 }
 
 // The kernel assigns the lowest free number, so those from the limit on remain for other uses.
