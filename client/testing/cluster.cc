@@ -136,7 +136,8 @@ struct Cluster::State {
     const bool need_ready = started.size() == nodes.size() || MajorityRunning();
     const auto is_up = [need_ready](const NodeProcess* node) {
       const Result<NodeStatus> status = Probe(*node);
-      return status && (status->ready || !need_ready);
+      // A new node can prove the age of its state only after its first heartbeat.
+      return status && ((status->ready && status->age) || !need_ready);
     };
     const bool up = WaitUntil(timeout, [&] {
       for (NodeProcess* node : started) {
