@@ -84,12 +84,11 @@ class JoinMonitor {
                  MemberMoveCommand(member.id, member.address, CountVoters(current)) +
                  settings_.ConnectionWords());
     }
-    PrintMessage(
-        settings_,
-        "waiting for " + name_ +
-            ". If it is not running yet, start it with an empty data directory DIR (behind "
-            "a proxy or NAT, --peer-addr is the local address):\n  " +
-            StartCommand(current, new_member_));
+    const std::string advice =
+        ". If it is not running yet, start it with an empty data directory DIR, and add TLS flags "
+        "or --insecure as on the other nodes (behind a proxy or NAT, --peer-addr is the local "
+        "address):\n  ";
+    PrintMessage(settings_, "waiting for " + name_ + advice + StartCommand(current, new_member_));
   }
 
   // The command keeps waiting, because the node can be restarted with other settings.
