@@ -117,7 +117,9 @@ Error DeadlineError(const Call& call, const NodeTable& nodes,
   if (call.wants_leader() && nodes.leader() == nullptr) reason = "no leader";
   const std::string node_errors = nodes.Troubles();
   if (!node_errors.empty()) reason += ": " + node_errors;
-  return MakeError(ErrorCode::kDeadline, ErrorClass::kNotExecuted, passed + "; " + reason);
+  Error error = MakeError(ErrorCode::kDeadline, ErrorClass::kNotExecuted, passed + "; " + reason);
+  if (refusal != nullptr && refusal->code == ErrorCode::kOverloaded) error.because = refusal->code;
+  return error;
 }
 
 std::string RouteAdvice(const Call& call, const NodeTable& nodes) {

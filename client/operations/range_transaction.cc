@@ -221,6 +221,15 @@ CallPtr NewBlindPuts(const std::vector<Change>& puts, const WriteOptions& o) {
   return NewEncodedTransaction(kExecute, command, std::move(valid), o);
 }
 
+CallPtr NewAtomicDelete(const Range& range, const WriteOptions& o) {
+  wire::Command command;
+  wire::RangeTransaction& transaction = *command.mutable_range_transaction();
+  auto valid =
+      FillRangeTransaction(transaction, RangeTransaction().Then(RangeDelete{.keys = range}), 1);
+  transaction.set_max_deleted_bytes(wire::kMaxAtomicDeleteBytes);
+  return NewEncodedTransaction(kExecuteRange, command, std::move(valid), o);
+}
+
 std::optional<std::string> EncodeRangeTransaction(const RangeTransaction& transaction) {
   wire::Command command;
   if (!FillRangeTransaction(*command.mutable_range_transaction(), transaction, 1)) {

@@ -23,6 +23,9 @@ CallPtr NewTransaction(const Operation& operation, const RangeTransaction& trans
 // Only the key, the value and the TTL of each put are used.
 CallPtr NewBlindPuts(const std::vector<Change>& puts, const WriteOptions& o);
 
+// A transaction that deletes the range, or fails with kTooLarge above kMaxAtomicDeleteBytes.
+CallPtr NewAtomicDelete(const Range& range, const WriteOptions& o);
+
 // Returns nullopt if the transaction cannot be encoded. The leader checks its size.
 std::optional<std::string> EncodeRangeTransaction(const RangeTransaction& transaction);
 

@@ -42,6 +42,10 @@ inline constexpr std::size_t kMaxRangeTransactionParts = 4'096;  // including al
 inline constexpr std::size_t kMaxRangeTransactionDepth = 16;
 inline constexpr std::size_t kMaxRangeResultBytes = 1920 << 10;  // of the encoded result
 inline constexpr std::size_t kResultBytesPerRecord = 128;        // for max_result_bytes
+// DeleteAll() deletes a range of up to this size at one index, counted as max_deleted_bytes is. A
+// larger delete would hold up other writes, and its etcd watch response could exceed the 4 MiB that
+// gRPC clients accept by default.
+inline constexpr std::size_t kMaxAtomicDeleteBytes = 1920 << 10;
 inline constexpr std::size_t kMaxVisitedKeys = 100'000;          // by one command
 inline constexpr std::size_t kMaxVisitedBytes = 64 << 20;        // of their keys and values
 inline constexpr std::size_t kMaxTrimmedChanges = 1'000;         // by one command

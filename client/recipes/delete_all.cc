@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/common/idempotency_key.h"
+#include "client/operations/range_transaction.h"
 #include "client/proto/limits.h"
 #include "client/recipes/blocking.h"
 #include "client/recipes/calls.h"
@@ -14,6 +15,16 @@
 namespace quorate {
 namespace internal {
 namespace {
+
+// These errors store no result, so the first step takes the idempotency key:
+// - The cluster is below feature version 23.
+// - An earlier call took steps. If any other write has the key, the step fails too.
+// - A busy leader had no time for the transaction, but gives short turns to steps.
+bool StepsMaySucceed(const Error& error) {
+  return error.code == ErrorCode::kUnsupported ||
+         error.cause == ErrorCause::kIdempotencyKeyReused ||
+         (error.because == ErrorCode::kOverloaded && !error.maybe_applied());
+}
 
 // The transaction has the caller's idempotency key. The cluster also stores its failure, so a
 // repeat goes the same way, even if the range has become small enough since.
@@ -26,16 +37,12 @@ class FirstDeleteOperation final : public ComposedOperation<DeleteRangeReply> {
   // The number of the step that takes the place of a failed transaction.
   static constexpr std::uint64_t kFallbackStep = std::numeric_limits<std::uint64_t>::max();
 
-  // A step reports invalid arguments, including bounds in the wrong order, which a transaction
-  // takes for an empty range.
+  // A step reports invalid arguments.
   void Start() override {
-    const bool is_inverted = !range_.last.empty() && range_.first > range_.last;
-    if (is_inverted || Calls::MakeDeleteRange(range_, max_keys_, options_)->invalid) {
+    if (IsInverted(range_) || Calls::MakeDeleteRange(range_, max_keys_, options_)->invalid) {
       return SubmitFirstStep(0);
     }
-    const auto transaction = RangeTransaction().Then(RangeDelete{.keys = range_});
-    SubmitStep(Calls::MakeRangeTransaction(transaction, options_),
-               &FirstDeleteOperation::OnTransaction);
+    SubmitStep(NewAtomicDelete(range_, options_), &FirstDeleteOperation::OnTransaction);
   }
 
   void OnTransaction(Result<RangeTransactionReply> reply) {
@@ -48,9 +55,7 @@ class FirstDeleteOperation final : public ComposedOperation<DeleteRangeReply> {
     }
     const Error& error = reply.error();
     if (error.code == ErrorCode::kTooLarge) return SubmitFirstStep(kFallbackStep);
-    // Release 0.21.0 gives the key to its first step. If any other write has it, the step fails
-    // too.
-    if (error.cause == ErrorCause::kIdempotencyKeyReused) return SubmitFirstStep(0);
+    if (StepsMaySucceed(error)) return SubmitFirstStep(0);
     Complete(tl::make_unexpected(error));
   }
 

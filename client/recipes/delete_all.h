@@ -7,7 +7,12 @@
 
 namespace quorate::internal {
 
-// Deletes the whole range if it fits one range transaction, and otherwise its first `max_keys`
+// Such bounds are a mistake. A range delete rejects them, but a transaction sees an empty range.
+inline bool IsInverted(const Range& range) {
+  return !range.last.empty() && range.first > range.last;
+}
+
+// Deletes the whole range if it is within kMaxAtomicDeleteBytes, and otherwise its first `max_keys`
 // keys. Each further step is a DeleteRange() with IdempotencyKeyOfStep(), from 1.
 Result<DeleteRangeReply> DeleteWholeOrFirstStep(Client& client, const Range& range,
                                                 std::uint32_t max_keys, const WriteOptions& o);

@@ -57,7 +57,7 @@ enum class Outcome : std::uint8_t {
   kNotANumber = 4,  // increment
   kOutOfRange = 5,  // increment: the sum does not fit
   kValueTooLarge = 6,     // append: have bytes it would have
-  kResultTooLarge = 7,    // transaction: have bytes its answer would have
+  kResultTooLarge = 7,    // transaction: have bytes of its answer, or 0 for max_deleted_bytes
   kSessionExpired = 8,    // or closed, or never opened
   kSessionSeqGone = 9,    // have: what the client wanted no answer below
   kOutOfOrder = 10,       // have: the last executed seq

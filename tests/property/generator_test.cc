@@ -52,6 +52,8 @@ void CountRulesOfVersion23(const wire::Command& command, const storage::Applied&
                                                  answer.outcome == Outcome::kNoHistory);
   reached.Count("a key is written twice", done && wire::HasDuplicateKey(ranges));
   reached.Count("blind puts", done && ranges.blind() && ranges.then_size() > 1);
+  reached.Count("a delete exceeds max_deleted_bytes",
+                ranges.max_deleted_bytes() != 0 && answer.outcome == Outcome::kResultTooLarge);
   std::size_t compared_bytes = 0;
   for (const wire::RangeCompare& compare : ranges.compare()) {
     const auto found = before.find(compare.range().first());

@@ -123,6 +123,7 @@ void CommandGenerator::FillUsesOfLongestValue(wire::RangeTransaction& transactio
 
 void CommandGenerator::FillBranches(wire::RangeTransaction& transaction, int depth) {
   transaction.set_blind(OneIn(200));
+  if (OneIn(depth == 1 ? 12 : 200)) transaction.set_max_deleted_bytes(1 + Below(600));
   for (std::uint64_t left = Below(3); left > 0; --left) Fill(*transaction.add_compare());
   for (std::uint64_t left = Below(depth == 1 ? 7 : 4); left > 0; --left) {
     wire::RangeOperation& part = OneIn(2) ? *transaction.add_otherwise() : *transaction.add_then();

@@ -15,10 +15,6 @@ namespace {
 // A repeat with an idempotency key must send the same steps, even from another release.
 constexpr std::uint32_t kDefaultBatchKeys = 500;
 
-bool IsInverted(const Range& range) {
-  return !range.last.empty() && range.first > range.last;
-}
-
 // Deletes the keys of `range` before `resume`, or all if that is empty. A node rejects the
 // transaction, without a change, if the values exceed one reply.
 DeletedBatch DeleteBefore(Client& client, const Range& range, const std::string& resume,
@@ -36,8 +32,7 @@ DeletedBatch DeleteBefore(Client& client, const Range& range, const std::string&
 
 DeletedBatch DeleteAndReturnBatch(Client& client, const Range& range, std::uint32_t max_keys,
                                   const WriteOptions& options) {
-  // A range transaction would accept these bounds, which are a mistake.
-  if (IsInverted(range)) return {.reply = client.DeleteRange(range, max_keys, options)};
+  if (internal::IsInverted(range)) return {.reply = client.DeleteRange(range, max_keys, options)};
   // A repeat must send the same write, so the bounds cannot depend on the keys that are left.
   if (!options.idempotency_key.empty()) return DeleteBefore(client, range, "", options);
   for (;; max_keys /= 2) {
@@ -54,7 +49,8 @@ DeletedBatch DeleteAndReturnBatch(Client& client, const Range& range, std::uint3
   }
 }
 
-// Returns nothing if the records exceed one reply. They are read first, in case that reply is lost.
+// Returns nothing if the range is too large. Its records are read first, in case that reply is
+// lost.
 std::optional<DeletedBatch> DeleteAndReturnAll(Client& client, const Range& range,
                                                const WriteOptions& options) {
   constexpr std::uint32_t kPageItems = 10'000;
@@ -65,8 +61,10 @@ std::optional<DeletedBatch> DeleteAndReturnAll(Client& client, const Range& rang
     Result<ScanPage> page =
         client.Scan(rest, {.page_items = kPageItems, .node = options.node, .single_page = true});
     if (!page) return DeletedBatch{.reply = tl::make_unexpected(std::move(page.error()))};
-    for (const Item& item : page->items) bytes += item.key.size() + item.value.size();
-    if (bytes > input_limits::kMaxRangeResultBytes) return std::nullopt;
+    for (const Item& item : page->items) {
+      bytes += item.key.size() + item.value.size() + input_limits::kResultBytesPerRecord;
+    }
+    if (bytes > input_limits::kMaxAtomicDeleteBytes) return std::nullopt;
     std::ranges::move(page->items, std::back_inserter(items));
     rest.first = std::move(page->resume);
   } while (!rest.first.empty());
@@ -92,7 +90,7 @@ DeletedBatch DeleteWholeOrFirstBatch(Client& client, const Range& range, WriteOp
   if (!std::exchange(options.return_previous, false)) {
     return {.reply = internal::DeleteWholeOrFirstStep(client, range, kDefaultBatchKeys, options)};
   }
-  if (options.idempotency_key.empty() && !IsInverted(range)) {
+  if (options.idempotency_key.empty() && !internal::IsInverted(range)) {
     if (auto whole = DeleteAndReturnAll(client, range, options)) return *std::move(whole);
   }
   return DeleteAndReturnBatch(client, range, kDefaultBatchKeys, options);

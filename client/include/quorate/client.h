@@ -143,7 +143,7 @@ class Client : public AsyncLeaseCalls {
   // to go on. Several steps together are not atomic.
   Result<DeleteRangeReply> DeleteRange(const Range& range, std::uint32_t max_keys,
                                        const WriteOptions& o = {});
-  // Deletes a range that fits one range transaction at one index, and a larger one in steps
+  // Deletes a range of up to about 2 MB or 14,000 keys at one index, and a larger one in steps
   // (DeleteRangeReply::steps). After an error, the finished steps stay: call it again.
   Result<DeleteRangeReply> DeleteAll(const Range& range, const WriteOptions& o = {});
   // Reads the key, calls `function` on this thread, and writes its result if the key is unchanged.

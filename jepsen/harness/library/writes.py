@@ -98,5 +98,7 @@ def cleared(clear: Json, ledger: Ledger) -> Problems:
     keys = ledger.keys(clear["range"])
     if (left := len(ledger.items(keys, clear["index"]))) or clear["deleted"] != len(keys):
         yield f"reported {clear['deleted']} of {len(keys)} keys as deleted, and left {left}"
+    elif clear["steps"] > 1 and (ledger.rise.upgraded or clear["at"] - clear["began"] >= clear["timeout_ms"] * 1000):
+        return  # The previous feature version has only steps, and so does a leader that had no time for the whole range.
     elif clear["steps"] != 1 or len(ledger.items(keys, clear["index"] - 1)) != len(keys):
         yield f"reported {clear['steps']} steps, and did not delete all {len(keys)} keys in one at index {clear['index']}"

@@ -146,7 +146,8 @@ void WriteManyKeys(const Actor& actor) {
   entry.update({{"range", Describe(Range::Prefix(prefix))},
                 {"index", reply->write.revision},
                 {"deleted", reply->deleted},
-                {"steps", reply->steps}});
+                {"steps", reply->steps},
+                {"timeout_ms", std::chrono::milliseconds(kLargeWriteTimeout).count()}});
   actor.End("clear", std::move(entry));
 }
 

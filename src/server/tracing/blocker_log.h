@@ -39,8 +39,7 @@ struct Blocker {
   bool IsLike(const Request& request) const;
   // Whether a request has waited behind its own caller's work, as far as this node can tell.
   bool IsFromSenderOf(const Request& request) const;
-  // "delete_range by user batch (request 7d2mx-6jq)". It has no key, so support bundles can keep
-  // it.
+  // "delete_range by user batch (request 7d2mx-6jq)". It omits the key, for support bundles.
   std::string Describe() const;
 };
 

@@ -36,10 +36,12 @@ Checked<> CheckResultSize(std::size_t bytes) {
 // Writes are only staged until Commit(), so the reader always sees the state before the command.
 class RangeExecution {
  public:
-  RangeExecution(const MutationContext& context, const HistoryStatus& history, bool blind)
+  RangeExecution(const MutationContext& context, const HistoryStatus& history,
+                 const wire::RangeTransaction& whole)
       : context_(context),
         history_(history),
-        blind_(blind),
+        blind_(whole.blind()),
+        max_deleted_bytes_(whole.max_deleted_bytes()),
         state_(context.keys),
         reader_(state_, context.index - 1, history, context.visits,
                 context.features.Has(feature::kBoundedWork)),
@@ -70,6 +72,8 @@ class RangeExecution {
   const MutationContext& context_;
   const HistoryStatus& history_;
   const bool blind_;
+  const std::uint64_t max_deleted_bytes_;  // 0 means no limit
+  std::uint64_t deleted_bytes_ = 0;
   const bool one_transaction_ = context_.features.Has(feature::kOneTransaction);
   const bool known_versions_ = context_.features.Has(feature::kKnownVersions);
   const GapSkippingState state_;
@@ -183,7 +187,10 @@ Checked<> RangeExecution::Run(const wire::RangeDelete& deletion,
     // An earlier delete may have covered the key too.
     if (staged == nullptr && !staged_.AddDeletion(key, head, value)) return true;
     result.set_count(result.count() + 1);
-    if (deletion.return_previous()) {
+    deleted_bytes_ += key.size() + value.size() + wire::kResultBytesPerRecord;
+    if (max_deleted_bytes_ != 0 && deleted_bytes_ > max_deleted_bytes_) {
+      added = Checked<>(Refuse(Outcome::kResultTooLarge));
+    } else if (deletion.return_previous()) {
       added = AddItem(std::string(key), {head, std::string(value.text())}, result);
     }
     if (staged != nullptr) staged->head.reset();
@@ -330,7 +337,8 @@ bool HasDistinctPuts(const wire::RangeTransaction& transaction) {
 
 bool IsSupported(const wire::RangeTransaction& transaction, Features features) {
   if (features.Has(feature::kOneTransaction)) return true;
-  return !transaction.blind() && !wire::HasDuplicateKey(transaction) &&
+  return !transaction.blind() && transaction.max_deleted_bytes() == 0 &&
+         !wire::HasDuplicateKey(transaction) &&
          (features.Has(feature::kRangeUpdates) || !NeedsRangeUpdates(transaction));
 }
 
@@ -345,7 +353,7 @@ Checked<> ExecuteRangeTransaction(const wire::RangeTransaction& transaction,
   if (context.features.Has(feature::kOneTransaction) && NamesFewKeys(transaction)) {
     context.visits.ExemptNamedKeys();
   }
-  RangeExecution execution(context, history, transaction.blind());
+  RangeExecution execution(context, history, transaction);
   if (transaction.blind() && HasDistinctPuts(transaction)) {
     return execution.ApplyDistinctPuts(transaction, result);
   }

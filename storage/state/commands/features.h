@@ -33,6 +33,7 @@ inline constexpr std::uint32_t kCompleteReplies = 21;  // a write can limit its 
 inline constexpr std::uint32_t kVisitPrices = 22;      // keys that are only visited cost less
 inline constexpr std::uint32_t kRangeOpenings = 22;    // an opening write with a range transaction
 // Range transactions do all that plain ones do: repeated writes, blind puts, and long values.
+// They can also limit the bytes that they delete.
 inline constexpr std::uint32_t kOneTransaction = 23;
 inline constexpr std::uint32_t kKnownVersions = 23;  // using a key's version needs its history
 inline constexpr std::uint32_t kKeptSessions = 23;   // a write that keeps a lease keeps a session

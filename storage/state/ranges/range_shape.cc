@@ -140,6 +140,9 @@ ShapeCheck ValidateRangeOperation(const wire::RangeOperation& operation) {
       return ValidatePart(operation.read());
     case wire::RangeOperation::kTransaction:
       if (operation.transaction().blind()) return Misshapen("a nested transaction cannot be blind");
+      if (operation.transaction().max_deleted_bytes() != 0) {
+        return Misshapen("a nested transaction cannot have max_deleted_bytes");
+      }
       return ValidateNested(operation.transaction());
     case wire::RangeOperation::OPERATION_NOT_SET:
       break;

@@ -36,7 +36,7 @@ GUARDED = PUT | {
     "guard": [ELECTION, 10],
     "after_loss": False,
 }
-CLEAR = {"f": "clear", "range": [B2, C], "index": 7, "deleted": 1, "steps": 1}
+CLEAR = {"f": "clear", "range": [B2, C], "index": 7, "deleted": 1, "steps": 1, "timeout_ms": 15}
 SCAN = {"f": "read", "range": ALL, "index": 5, "token": 5, "items": AT_5, "count": 4, "limit": 0}
 LISTING = SCAN | {"listing": True, "limit": 2, "count": 2, "items": [AT_5[0], [DATA + "b/", "", 0]]}
 MIXED = SCAN | {"items": [*AT_5[:3], [C, "501", 6]]}  # from two states
@@ -91,6 +91,7 @@ CORRECT = [
     *ordered(PUT, TRANSACT, UNKNOWN, UNKNOWN | {"result": "fail", "error": "OUT_OF_ORDER"}),
     GUARDED,
     CLEAR,
+    CLEAR | {"steps": 2, "timeout_ms": 14},
     LISTING,
     PUT | {"steps": [["found", B1, False], ["put", B1]]},
     PUT | {"steps": [["found", B1, None], ["put", B1]]},
@@ -213,7 +214,14 @@ BROKEN = {
 
 # The same for a cluster that is held at the previous feature version.
 HELD = Rise(old_through=15, upgraded=True)
-CORRECT_IF_HELD = [BLIND_REWRITE, PAGE, REJECTED_REWRITE | AS_RANGE, VERSION_1, KEPT | {"attached": False}]
+CORRECT_IF_HELD = [
+    BLIND_REWRITE,
+    PAGE,
+    REJECTED_REWRITE | AS_RANGE,
+    VERSION_1,
+    KEPT | {"attached": False},
+    CLEAR | {"steps": 2},
+]
 BROKEN_IF_HELD = {
     "writes": [
         ("its found", REWRITE | {"steps": [["found", C, False], *REWRITE["steps"][3:]]}),

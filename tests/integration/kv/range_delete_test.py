@@ -5,7 +5,8 @@ import unittest
 
 from support import NOT_FOUND, OK, USAGE, ClusterTest
 
-TRANSACTION_KEYS = 100_000
+ATOMIC_BYTES, BYTES_PER_KEY = 1920 << 10, 128
+LARGE = 20_000  # keys, which exceed that limit
 PATIENT = ("--deadline", "60s")
 
 
@@ -41,6 +42,14 @@ class RangeDeletes(ClusterTest):
             self.assertEqual(self.count("a/", "--read", f"as-of:{reply['index'] - 1}"), 12_000)
         self.assertEqual(self.delete("a/", code=NOT_FOUND)["deleted"], 0)
 
+    def test_the_limit_counts_keys_and_values(self):
+        value = b"v" * (ATOMIC_BYTES // 1920 - BYTES_PER_KEY - len("e/000000"))
+        for flags in (), ("--return-previous",):
+            for count in 1920, 1921:
+                self.fill("e/", count, value)
+                reply = self.delete("e/", *flags)
+                self.assertEqual((reply["deleted"], reply["steps"] > 1), (count, count > 1920))
+
     def test_several_steps_are_reported(self):
         self.fill("b/", 5)
         self.assertEqual(self.delete("b/", "--step", "2")["steps"], 3)
@@ -50,13 +59,13 @@ class RangeDeletes(ClusterTest):
     def test_a_repeat_deletes_nothing_more(self):
         for name, count, delete in (
             ("small", 2000, lambda: self.delete("small/", "--idempotency-key", "small")),
-            ("large", TRANSACTION_KEYS + 1, lambda: self.delete("large/", "--idempotency-key", "large")),
-            ("http", TRANSACTION_KEYS + 1, lambda: self.delete_by_http("http/", "http")),
+            ("large", LARGE, lambda: self.delete("large/", "--idempotency-key", "large")),
+            ("http", LARGE, lambda: self.delete_by_http("http/", "http")),
         ):
             with self.subTest(name):
                 self.fill(f"{name}/", count)
                 first = delete()
-                self.assertEqual((first["deleted"], first["steps"] > 1), (count, count > TRANSACTION_KEYS))
+                self.assertEqual((first["deleted"], first["steps"] > 1), (count, count == LARGE))
                 self.fill(f"{name}/", 3)
                 again = delete()
                 for field in ("deleted", "steps", "index"):
@@ -78,6 +87,19 @@ class RangeDeletes(ClusterTest):
             self.expect(USAGE, "del", "--prefix", "d/", "--idempotency-key", key)
         self.expect(USAGE, "del", "--from", "e", "--to", "d")
         self.assertEqual(self.count("d/"), 3)
+
+
+class UnderAHold(ClusterTest):
+    size = 1
+    flags = ("--hold-feature-version", "22")
+
+    def test_a_range_takes_steps_and_runs_once(self):
+        lines = b"".join(b"k%04d\tv\n" % number for number in range(1200))
+        for _ in range(2):
+            self.expect(OK, *PATIENT, "import", "--format", "lines", "-", stdin=lines)
+            reply = self.json(*PATIENT, "del", "--prefix", "k", "--idempotency-key", "held")
+            self.assertEqual((reply["deleted"], reply["steps"]), (1200, 3))
+        self.assertEqual(int(self.expect(OK, "scan", "k", "--count")), 1200)
 
 
 if __name__ == "__main__":

@@ -302,6 +302,17 @@ void BlindPuts(Script& script) {
   }
 }
 
+void LimitedDeletes(Script& script) {
+  for (const char* key : {"a", "b"}) script.Put(key, "v");
+  constexpr std::uint64_t kBytes = 2 * (2 + wire::kResultBytesPerRecord);
+  for (const std::uint64_t limit : {kBytes - 1, kBytes}) {
+    script.Transact([&](wire::RangeTransaction& transaction) {
+      transaction.set_max_deleted_bytes(limit);
+      transaction.add_then()->mutable_delete_()->mutable_range()->set_last("");
+    });
+  }
+}
+
 // The limit on visited bytes, and the prices of a put and of a read that follows it.
 void NamedLongValues(Script& script) {
   for (const std::size_t parts : {wire::kMaxTransactionParts, wire::kMaxTransactionParts + 1}) {
@@ -492,6 +503,7 @@ std::vector<NamedLog> ScriptedLogs(std::uint32_t version) {
                                 {"repeated-writes", RepeatedWritesOfOneKey},
                                 {"sequences", SequencesOnOneKey},
                                 {"blind-puts", BlindPuts},
+                                {"limited-deletes", LimitedDeletes},
                                 {"named-long-values", NamedLongValues},
                                 {"versions", VersionsWithoutHistory},
                                 {"expiry", ExpiryAndLeaseIds},

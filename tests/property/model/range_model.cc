@@ -126,6 +126,7 @@ bool IsValidShape(const wire::RangeTransaction& transaction, bool has_version_23
   if (transaction.blind() && !(has_version_23 && depth == 1 && HasOnlyBarePuts(transaction))) {
     return false;
   }
+  if (transaction.max_deleted_bytes() != 0 && !(has_version_23 && depth == 1)) return false;
   parts += transaction.compare_size() + transaction.then_size() + transaction.otherwise_size();
   const auto is_valid = [&](const wire::RangeOperation& one) {
     if (one.has_put()) return IsValidPut(one.put());
@@ -227,6 +228,7 @@ class RangeExecutor {
       : context_(context), before_(before), keys_(keys), limits_bytes_(limits_bytes) {}
 
   void Run(const wire::RangeTransaction& transaction, wire::RangeTransactionResult& result) {
+    if (transaction.max_deleted_bytes() != 0) deletable_bytes_ = transaction.max_deleted_bytes();
     bool holds = true;
     for (const wire::RangeCompare& compare : transaction.compare()) {
       if (holds || compare.has_number()) holds = Holds(compare) && holds;
@@ -311,6 +313,10 @@ class RangeExecutor {
   void Delete(const wire::RangeDelete& remove, wire::RangeOperationResult& result) {
     for (const KeyAndRecord& one : Select(keys_, remove.range())) {
       result.set_count(result.count() + 1);
+      const std::size_t bytes =
+          one.first.size() + one.second.value->size() + wire::kResultBytesPerRecord;
+      if (bytes > deletable_bytes_) throw Refused{Outcome::kResultTooLarge};
+      deletable_bytes_ -= bytes;
       if (remove.return_previous()) AddItem(one, /*with_value=*/true, result);
       keys_.erase(one.first);
     }
@@ -395,6 +401,7 @@ class RangeExecutor {
   std::uint64_t visited_keys_ = 0;
   std::uint64_t visited_bytes_ = 0;
   std::uint64_t item_bytes_ = 0;
+  std::uint64_t deletable_bytes_ = UINT64_MAX;
 };
 
 }  // namespace

@@ -117,6 +117,13 @@ SECTIONS = {
         Limit("Depth of its nesting", WIRE, "kMaxRangeTransactionDepth", count, "`TOO_LARGE`"),
         Limit("Encoded size of its result", WIRE, "kMaxRangeResultBytes", size, "`TOO_LARGE`"),
         Limit(
+            "An atomic `DeleteAll` or `del`, with 128 bytes for each key",
+            WIRE,
+            "kMaxAtomicDeleteBytes",
+            size,
+            "It takes several steps",
+        ),
+        Limit(
             "Keys that one command visits", WIRE, "kMaxVisitedKeys", count, "`TOO_LARGE`. A lease ends in further steps"
         ),
         Limit(

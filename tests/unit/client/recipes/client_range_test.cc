@@ -122,6 +122,20 @@ TEST(ClientRange, DeleteAllTakesAllSteps) {
   EXPECT_TRUE(gone->resume.empty());
 }
 
+TEST(ClientRange, DeleteAllTakesStepsOnlyIfTheyMaySucceed) {
+  for (const wire::Code code : {wire::OVERLOADED, wire::UNSUPPORTED, wire::FROZEN, wire::DENIED}) {
+    Store store(0);
+    const FakeNode node(
+        {}, [&, steps = store.Script()](FakeSession& session, const FakeRequest& request) {
+          if (request.command().has_range_transaction()) return session.Refuse(request, code);
+          steps(session, request);
+        });
+    Client client(At({node.address()}));
+    const auto gone = client.DeleteAll(Range::All(), {.timeout = std::chrono::seconds(2)});
+    EXPECT_EQ(gone.has_value(), code == wire::OVERLOADED || code == wire::UNSUPPORTED) << code;
+  }
+}
+
 TEST(ClientRange, EachGoesWithoutWaitingToo) {
   Store store(2);
   const FakeNode node({}, store.Script());

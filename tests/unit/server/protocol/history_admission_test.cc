@@ -66,6 +66,16 @@ TEST(HistoryAdmission, BlindPutsNeedFeatureVersion23) {
   EXPECT_EQ(RequiredFeatureOf(command).version, 23);
 }
 
+TEST(HistoryAdmission, ALimitOnDeletedBytesNeedsFeatureVersion23AndAWholeTransaction) {
+  wire::Command command;
+  wire::RangeTransaction& transaction = *command.mutable_range_transaction();
+  transaction.set_max_deleted_bytes(1);
+  EXPECT_EQ(CodeOf(command), wire::OK);
+  EXPECT_EQ(RequiredFeatureOf(command).version, 23);
+  transaction.add_then()->mutable_transaction()->set_max_deleted_bytes(1);
+  EXPECT_EQ(CodeOf(command), wire::INVALID);
+}
+
 TEST(HistoryAdmission, ACommitOnlyKeyNeedsFeatureVersion23AndOneBranch) {
   wire::Command command;
   command.mutable_idempotency()->set_key("once");
