@@ -155,7 +155,8 @@ def user_timeouts(cluster: Cluster, _: Node, __: Node) -> set[int]:
     rows = cluster.directory / "report.tsv"
     rows.write_text("".join(f"reports/{number:05}/{'row' * 30}\t1\n" for number in range(95_000)), encoding="ascii")
     cluster.enable_history("reports/", retention="1m")
-    replace = f"quorate import {shlex.quote(str(rows))}; quorate --deadline 1m del --prefix reports/"
+    delete = "printf 'then\\ndel --prefix reports/\\n' | quorate --deadline 1m txn -"
+    replace = f"quorate import {shlex.quote(str(rows))}; {delete}"
     repeat_commands(cluster, "reports", f"{replace}; sleep 3")
     repeat_commands(cluster, "shop", "quorate --deadline 120ms put shop/cart 1; sleep 0.05")
     return set()
