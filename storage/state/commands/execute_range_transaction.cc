@@ -41,7 +41,7 @@ class RangeExecution {
       : context_(context),
         history_(history),
         blind_(whole.blind()),
-        max_deleted_bytes_(whole.max_deleted_bytes()),
+        deleted_(whole.max_deleted_bytes()),
         state_(context.keys),
         reader_(state_, context.index - 1, history, context.visits,
                 context.features.Has(feature::kBoundedWork)),
@@ -72,8 +72,7 @@ class RangeExecution {
   const MutationContext& context_;
   const HistoryStatus& history_;
   const bool blind_;
-  const std::uint64_t max_deleted_bytes_;  // 0 means no limit
-  std::uint64_t deleted_bytes_ = 0;
+  ResultSize deleted_;  // as if the deletes returned their records
   const bool one_transaction_ = context_.features.Has(feature::kOneTransaction);
   const bool known_versions_ = context_.features.Has(feature::kKnownVersions);
   const GapSkippingState state_;
@@ -187,8 +186,8 @@ Checked<> RangeExecution::Run(const wire::RangeDelete& deletion,
     // An earlier delete may have covered the key too.
     if (staged == nullptr && !staged_.AddDeletion(key, head, value)) return true;
     result.set_count(result.count() + 1);
-    deleted_bytes_ += key.size() + value.size() + wire::kResultBytesPerRecord;
-    if (max_deleted_bytes_ != 0 && deleted_bytes_ > max_deleted_bytes_) {
+    deleted_.AddRecord(key.size() + value.size());
+    if (!deleted_.fits()) {
       added = Checked<>(Refuse(Outcome::kResultTooLarge));
     } else if (deletion.return_previous()) {
       added = AddItem(std::string(key), {head, std::string(value.text())}, result);

@@ -15,9 +15,9 @@ class ResultSize {
   // A limit of 0 means none.
   explicit ResultSize(std::uint64_t limit) : limit_(limit) {}
 
-  void Add(std::string_view key, std::string_view value) {
-    bytes_ += key.size() + value.size() + wire::kResultBytesPerRecord;
-  }
+  // `bytes` is the size of its key and its value.
+  void AddRecord(std::uint64_t bytes) { bytes_ += bytes + wire::kResultBytesPerRecord; }
+  void Add(std::string_view key, std::string_view value) { AddRecord(key.size() + value.size()); }
   // Adds the record that an operation of a transaction returns.
   void Add(const wire::Operation& operation, std::string_view value);
   // Adds all records of the encoded result that an earlier execution of `command` has stored.
