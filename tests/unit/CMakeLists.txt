@@ -33,7 +33,8 @@ quorate_unit_tests(node QUICK LIBRARIES memory_file_system quorate_node quorate_
 quorate_unit_tests(server LIBRARIES fake_node quorate_server ${CMAKE_DL_LIBS} HEADERS ${NETWORK_HEADERS} SEPARATE host_names_test
                    VIRTUAL .*)
 quorate_unit_tests(client QUICK LIBRARIES fake_node quorate_tools quorate_testing HEADERS ${NETWORK_HEADERS}
-                   VIRTUAL .* REAL client_invariant_test client_scaling_test client_threads_test packet_progress_test pipe_test tls_test)
+                   VIRTUAL .* REAL client_invariant_test client_scaling_test client_threads_test packet_progress_test pipe_test tls_test
+                   revocation_watch_test)
 quorate_unit_tests(patterns LIBRARIES fake_node quorate_testing HEADERS ${NETWORK_HEADERS})
 quorate_unit_tests(tools LIBRARIES fake_node memory_file_system quorate_app_test quorate_inspection HEADERS ${NETWORK_HEADERS} <nlohmann/json.hpp>
                    VIRTUAL client_.* import_batching_test import_detection_test)

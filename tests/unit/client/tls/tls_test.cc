@@ -1,6 +1,6 @@
 // Plaintext and TLS streams, and which certificates each side accepts.
+// Real time: these tests need the kernel's sockets.
 #include <openssl/pem.h>
-#include <stdlib.h>
 
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/read.hpp>
@@ -12,80 +12,10 @@
 
 #include "client/tls/stream.h"
 #include "gtest/gtest.h"
-#include "tools/auth/certificate_authority.h"
+#include "tests/unit/client/tls/tls_test_util.h"
 
 namespace quorate::tls::tls_test {
 namespace {
-
-using boost::system::error_code;
-using tools::CertificateAuthority;
-using Tcp = boost::asio::ip::tcp;
-
-constexpr std::chrono::hours kDay{24};
-const std::string kHello = "hello";
-
-// Of one cluster each: certificates as `quorate certs create` makes them.
-class Certificates {
- public:
-  explicit Certificates(const std::string& cluster) : cluster_(cluster) {
-    std::string name = (std::filesystem::temp_directory_path() / "tls-XXXXXX").string();
-    directory_ = ::mkdtemp(name.data());
-    bool made = false;
-    authority_ = std::make_unique<CertificateAuthority>(
-        *CertificateAuthority::OpenOrCreate(directory_, cluster, made));
-    EXPECT_TRUE(made);
-  }
-  ~Certificates() { std::filesystem::remove_all(directory_); }
-
-  Files Member(std::uint64_t id, std::chrono::hours valid = kDay) const {
-    return Issue({.cluster = cluster_, .member = id}, {"127.0.0.1", "db.example"}, valid);
-  }
-  Files Client() const { return Issue({.cluster = cluster_, .client = "app"}, {}, kDay); }
-  Files Nobody() const { return {.ca = directory_ + "/authority.crt"}; }
-  // Issued by this authority in the name of another cluster.
-  Files MemberOf(const std::string& cluster) const {
-    return Issue({.cluster = cluster, .member = 1}, {}, kDay);
-  }
-  void Revoke(const Files& files) const {
-    EXPECT_EQ(authority_->Revoke({std::filesystem::path(files.certificate).stem()}), "");
-  }
-  const std::string& directory() const { return directory_; }
-
- private:
-  Files Issue(const Identity& role, const std::vector<std::string>& hosts,
-              std::chrono::hours valid) const {
-    const std::string name = "certificate" + std::to_string(next_++);
-    EXPECT_TRUE(authority_->Issue(name, role, hosts, valid));
-    const std::string path = directory_ + "/" + name;
-    return {
-        .ca = directory_ + "/authority.crt", .certificate = path + ".crt", .key = path + ".key"};
-  }
-
-  const std::string cluster_;
-  std::string directory_;
-  std::unique_ptr<CertificateAuthority> authority_;
-  mutable int next_ = 0;
-};
-
-std::shared_ptr<const Credentials> Load(const Files& files) {
-  const auto loaded = Credentials::Load(files);
-  EXPECT_TRUE(loaded) << loaded.error();
-  return *loaded;
-}
-
-// Two ends of a connection on this machine.
-struct Sockets {
-  explicit Sockets(boost::asio::io_context& io) : dialled(io), accepted(io) {
-    Tcp::acceptor acceptor(io, {boost::asio::ip::address_v4::loopback(), 0});
-    dialled.connect(acceptor.local_endpoint());
-    acceptor.accept(accepted);
-  }
-  Tcp::socket dialled;
-  Tcp::socket accepted;
-};
-
-// Real time: these tests need the kernel's sockets. Each loop ends when its work is done.
-constexpr std::chrono::minutes kHangLimit{2};
 
 // One end: begins, sends its hello, and reads the other's.
 struct End {
@@ -261,114 +191,6 @@ TEST(Tls, WhoIsRevokedIsRefusedByBothSides) {
   EXPECT_EQ(met.client, "the peer rejected the local certificate: it has been revoked");
   EXPECT_EQ(Meet(prod.Client(), {}, member).client, "its certificate has been revoked");
   EXPECT_EQ(Meet(prod.Client(), {}, prod.Member(2)).client, "");
-}
-
-// Both ends of a connection. Neither has begun its handshake.
-struct Link {
-  Link(const Files& client, const Files& server)
-      : dials(Stream::Dialled(std::move(sockets.dialled), Load(client), {})),
-        accepts(Stream::Accepted(std::move(sockets.accepted), Load(server), ClientAuth::kRequired,
-                                 {})) {}
-
-  void Handshake() {
-    for (Stream* end : {&dials, &accepts}) end->AsyncHandshake([](const error_code&) {});
-    io.run_for(kHangLimit);
-  }
-
-  boost::asio::io_context io;
-  Sockets sockets{io};
-  Stream dials;
-  Stream accepts;
-};
-
-std::string WriteError(Stream& stream) {
-  error_code error;
-  stream.write_some(kHello.data(), kHello.size(), error);
-  return error ? stream.DescribeError(error) : "";
-}
-
-TEST(Tls, ALoadedRevocationBreaksOpenConnectionsInBothDirections) {
-  const Certificates prod("prod");
-  const Files revoked = prod.Member(1);
-  const Files node = prod.Member(2);
-  const auto credentials = ReloadableCredentials::Open(node).value();
-  Link inbound(revoked, node);
-  Link outbound(node, revoked);
-  Link other(prod.Client(), node);
-  for (Link* link : {&inbound, &outbound, &other}) link->Handshake();
-  prod.Revoke(revoked);
-  EXPECT_EQ(WriteError(inbound.dials), "");
-  EXPECT_EQ(WriteError(outbound.accepts), "");
-  ASSERT_TRUE(credentials->Reload().value());
-  for (Stream* end : {&inbound.accepts, &outbound.dials}) {
-    std::string heard(kHello.size(), ' ');
-    error_code error;
-    EXPECT_EQ(end->read_some(heard.data(), heard.size(), error), 0U) << "it had arrived before";
-    EXPECT_EQ(WriteError(*end), "its certificate has been revoked");
-  }
-  EXPECT_EQ(WriteError(other.accepts), "");
-  EXPECT_EQ(WriteError(other.dials), "");
-}
-
-TEST(Tls, ALoadedRevocationFailsAHandshakeThatBeganBeforeIt) {
-  const Certificates prod("prod");
-  const Files revoked = prod.Client();
-  const Files node = prod.Member(1);
-  const auto credentials = ReloadableCredentials::Open(node).value();
-  Link link(revoked, node);
-  prod.Revoke(revoked);
-  ASSERT_TRUE(credentials->Reload().value());
-  link.Handshake();
-  EXPECT_FALSE(link.accepts.ready());
-  EXPECT_EQ(link.accepts.DescribeError({}), "its certificate has been revoked");
-}
-
-TEST(Tls, ANodeWhoseOwnCertificateIsRevokedAppliesTheOtherRevocations) {
-  const Certificates prod("prod");
-  const Files revoked = prod.Client();
-  const Files node = prod.Member(1);
-  const auto credentials = ReloadableCredentials::Open(node).value();
-  Link open(revoked, node);
-  Link other(prod.Client(), node);
-  Link later(revoked, node);
-  for (Link* link : {&open, &other}) link->Handshake();
-  prod.Revoke(revoked);
-  prod.Revoke(node);
-  ASSERT_FALSE(credentials->Reload());
-  EXPECT_EQ(WriteError(other.accepts), "");
-  EXPECT_EQ(WriteError(open.accepts), "its certificate has been revoked");
-  later.Handshake();
-  EXPECT_FALSE(later.accepts.ready());
-}
-
-TEST(Tls, AReloadBreaksTheConnectionsOfARemovedAuthority) {
-  const Certificates old("prod");
-  const Certificates next("prod");
-  Files node = next.Member(1);
-  node.ca = old.directory() + "/trusted";
-  const auto trust = [&node](std::initializer_list<const Certificates*> authorities) {
-    std::ofstream file(node.ca);
-    for (const Certificates* one : authorities) file << std::ifstream(one->Nobody().ca).rdbuf();
-  };
-  trust({&old, &next});
-  const auto credentials = ReloadableCredentials::Open(node).value();
-  Files outdated = old.Client();
-  outdated.ca = next.Nobody().ca;
-  Link of_old(outdated, node);
-  Link of_next(next.Client(), node);
-  for (Link* link : {&of_old, &of_next}) link->Handshake();
-
-  trust({&old});  // The node rejects this file, because it lacks the node's own CA.
-  EXPECT_FALSE(credentials->Reload());
-  const auto of_gateway = ReloadableCredentials::Open(node).value();
-  EXPECT_EQ(WriteError(of_next.accepts), "");
-  EXPECT_EQ(WriteError(of_old.accepts), "");
-
-  trust({&next});
-  ASSERT_TRUE(credentials->Reload().value());
-  EXPECT_EQ(WriteError(of_next.accepts), "");
-  EXPECT_EQ(WriteError(of_old.accepts),
-            "its certificate is signed by a CA that is no longer trusted");
 }
 
 // The authorities have the same name, as during a change from one to the other.
