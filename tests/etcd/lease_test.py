@@ -12,7 +12,7 @@ import simulated
 from cluster import wait_until
 from etcd_support import EtcdTest
 from metrics_support import total
-from wire import Connection, encode
+from wire import Code, Connection, encode
 
 FLEET = 50
 SPACING = 0.005  # seconds between the fleet's renewals
@@ -249,6 +249,14 @@ class RenewalBatchTest(EtcdTest):
             self.assertTrue(self.native.write(encode((27, encode((1, lease))))).ok)
             self.assertGreater(stream.receive().TTL, 0)
             self.assertLess(time.monotonic() - began, WAIT / 3)
+        self.assertEqual(self.native.write(keep(lease)).code, Code.LEASE_NOT_FOUND)
+
+    def test_a_renewal_with_a_short_timeout_does_not_wait(self):
+        stream, lease = self.grpc(self.leader).stream("LeaseKeepAlive", {"grpc-timeout": "2S"}), self.grant()
+        with self.fleet():
+            time.sleep(0.3)  # The stream has about half a second left.
+            self.native.put(b"k", b"")
+            self.assertLess(timed(self.renew_on, stream, lease), WAIT / 3)
 
     def test_a_renewal_in_the_second_half_of_its_ttl_does_not_wait(self):
         stream, lease = self.stream(self.leader), self.grant(10)

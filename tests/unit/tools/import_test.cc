@@ -239,6 +239,11 @@ TEST(Import, AKeyOfOneRedisDatabaseDoesNotOverwriteThatOfAnother) {
       reading.records,
       (Pairs{{"z", "2"}, {"a", "2"}, {"a", "2"}, {"b", "0"}, {"c", "2"}, {"z", "2"}, {"b", "0"}}));
   EXPECT_EQ(reading.skipped, 3u);
+  std::string losses;
+  for (const std::string& loss : reading.losses) losses += loss + "\n";
+  for (const char* part : {"duplicate key", "another database has the same key"}) {
+    EXPECT_TRUE(Contains(losses, part)) << part << losses;
+  }
 }
 
 TEST(Import, ADumpOfRedisInOneObject) {

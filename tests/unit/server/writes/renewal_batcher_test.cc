@@ -61,6 +61,12 @@ TEST(RenewalPatternTest, ACallerThatOpensAStreamForEachRenewalDoesNotWait) {
   }
 }
 
+TEST(RenewalPatternTest, AGatewayReportsOnlyScheduledRenewals) {
+  constexpr std::uint64_t kCaller = 0x1000;
+  EXPECT_TRUE(RenewalPattern::IsReportedAsScheduled(RenewalPattern::ReportAsScheduled(kCaller)));
+  EXPECT_FALSE(RenewalPattern::IsReportedAsScheduled(kCaller));
+}
+
 // Holds and releases renewals as the Replica does.
 class RenewalBatcherTest : public testing::Test {
  protected:
