@@ -12,8 +12,8 @@ inline bool IsInverted(const Range& range) {
   return !range.last.empty() && range.first > range.last;
 }
 
-// Deletes the whole range if it is within kMaxAtomicDeleteBytes, and otherwise its first `max_keys`
-// keys. Each further step is a DeleteRange() with IdempotencyKeyOfStep(), from 1.
+// Deletes the whole range if one transaction can, within kMaxAtomicDeleteBytes, and otherwise its
+// first `max_keys` keys. Each further step is a DeleteRange() with IdempotencyKeyOfStep(), from 1.
 Result<DeleteRangeReply> DeleteWholeOrFirstStep(Client& client, const Range& range,
                                                 std::uint32_t max_keys, const WriteOptions& o);
 

@@ -295,8 +295,8 @@ Command AddDelete(Syntax app) {
   AddReturnPrevious(del, *arguments);
   AddRangeOptions(del, key, arguments->range);
   del.Footer(
-      "Without --step, a range of up to about 2 MB is deleted at one index. A larger one takes\n"
-      "several atomic steps, and a message reports their number (--json: steps). If a step fails,\n"
+      "Without --step, a range of up to about 2 MB or 14,000 keys is normally deleted at one index.\n"
+      "Otherwise a message reports the number of atomic steps (--json: steps). If a step fails,\n"
       "repeat the command, or run the one that the error message suggests.\n"
       "A range prints the number of deleted keys, or with --return-previous their KEY<tab>VALUE\n"
       "lines (--json: previous_items). If stdout fails or a step's outcome is unknown, its records\n"

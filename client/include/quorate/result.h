@@ -128,6 +128,7 @@ struct Error {
   // Why a confirmation through the leader did not help a refused read: kNoLeader, kNoQuorum, ...
   // kNotNow: kNoQuorum if the change can be forced. kSessionExpired: kLockLost if that was the cause.
   // kDenied: kTooMany during a lockout after wrong passwords.
+  // kDeadline: kOverloaded if the leader had no time for a write.
   std::optional<ErrorCode> because{};
   std::shared_ptr<const Explanation> explanation{};  // if it was asked for
   // The request's name in the nodes' logs, and for `quorate trace`.
