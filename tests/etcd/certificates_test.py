@@ -13,6 +13,8 @@ import unittest
 import wire
 from cluster import free_ports, wait_until
 from etcd_client import GrpcClient, GrpcError
+from nemesis import clocks
+from security_support import shifted_clock
 from support import Cluster
 
 EC_KEY = ("ec", "-pkeyopt", "ec_paramgen_curve:P-256")
@@ -43,7 +45,7 @@ class Certificates(unittest.TestCase):
 
     def issue(self, name, subject=None, ca="ca", names=None, is_ca=False, days=100, key=EC_KEY, extensions=(), age=0):
         """The certificate was issued `age` days ago, and has `days` left."""
-        if age and not shutil.which("faketime"):
+        if age and not clocks.LIBRARY:
             self.skipTest("SKIPPED: needs faketime")
         days += age
         command = [
@@ -71,7 +73,7 @@ class Certificates(unittest.TestCase):
         command += ["-CA", f"{ca}.crt", "-CAkey", f"{ca}.key"] if ca else []
         command += ["-addext", f"subjectAltName={names}"] if names else []
         command += [word for extension in extensions for word in ("-addext", extension)]
-        clock = ["faketime", "-f", f"-{age}d"] if age else []
+        clock = shifted_clock(-age) if age else []
         subprocess.run(clock + command, cwd=self.certs, check=True, capture_output=True, timeout=60)
         return name
 

@@ -2,23 +2,29 @@
 
 import http.client
 import os
-import shutil
 import ssl
 import subprocess
 import unittest
 
 from cluster import BIN, tls_environment
+from nemesis import clocks
 from support import OK, Cluster
 
 ADMIN, SHOP, GUEST = "operator", "shop", "guest"
 
-needs_faketime = unittest.skipUnless(shutil.which("faketime"), "SKIPPED: needs faketime")
+needs_faketime = unittest.skipUnless(clocks.LIBRARY, "SKIPPED: needs faketime")
+
+
+def shifted_clock(days):
+    """Returns a prefix for a command. The faketime program would fail whenever its process ID was that of a killed node,
+    whose semaphore is still there. The library alone accepts that."""
+    return ["env", f"LD_PRELOAD={clocks.LIBRARY}", f"FAKETIME={days:+}d"]
 
 
 def issue_expiring(certs, days_left, *arguments):
     """Issues or renews one-year certificates in the past."""
     subprocess.run(
-        ["faketime", "-f", f"-{365 - days_left}d", BIN / "quorate", "certs", "create", certs, "--renew", *arguments],
+        [*shifted_clock(days_left - 365), BIN / "quorate", "certs", "create", certs, "--renew", *arguments],
         check=True,
         stdout=subprocess.DEVNULL,
         timeout=30,

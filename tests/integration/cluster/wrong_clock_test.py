@@ -6,7 +6,7 @@ import unittest
 
 from cluster import wait_until
 from nemesis import clocks
-from security_support import issue_expiring, needs_faketime
+from security_support import issue_expiring, needs_faketime, shifted_clock
 from support import OK, Cluster
 
 FAILED, TRY_AGAIN = 1, 75
@@ -25,10 +25,10 @@ class ExitCodes(unittest.TestCase):
 
     @needs_faketime
     def test_certificates_outside_their_dates_are_retried(self):
-        self.expect_exit(TRY_AGAIN, "faketime", "-f", "-30d")
-        self.expect_exit(TRY_AGAIN, "faketime", "-f", "+400d")
+        self.expect_exit(TRY_AGAIN, *shifted_clock(-30))
+        self.expect_exit(TRY_AGAIN, *shifted_clock(400))
         issue_expiring(self.certs, 100, "--hosts", "1=127.0.0.1")
-        self.expect_exit(TRY_AGAIN, "faketime", "-f", "-30d")  # Only the CA is not valid yet.
+        self.expect_exit(TRY_AGAIN, *shifted_clock(-30))  # Only the CA is not valid yet.
 
     def test_files_that_are_being_replaced_are_retried(self):
         for name in ("authority.crt", "member1.crt", "member1.key"):

@@ -13,7 +13,7 @@ import time
 import unittest
 
 from cluster import BIN, ROOT, tls_environment, tls_flags, wait_until
-from security_support import issue_expiring, needs_faketime
+from security_support import issue_expiring, needs_faketime, shifted_clock
 from support import CANNOT_CONNECT, OK, OTHER, Cluster, ClusterTest
 from wire import Connection, NotSent
 
@@ -136,9 +136,7 @@ class Secure(ClusterTest):
         shutil.copytree(self.certs, old)
         subprocess.run(
             [
-                "faketime",
-                "-f",
-                "-3d",
+                *shifted_clock(-3),
                 BIN / "quorate",
                 "certs",
                 "create",
