@@ -38,6 +38,16 @@ def leader_key(store):
     return next(((unb64(item["value"]), item["create_revision"], item["lease"]) for item in items), None)
 
 
+def await_running(store, name):
+    """Patroni never applies a setting that arrives while it still considers PostgreSQL to be starting."""
+
+    def is_running():
+        member = store.etcdctl("get", f"{PREFIX}members/{name}", "--print-value-only")
+        return json.loads(member.strip() or "{}").get("state") == "running"
+
+    wait_until(is_running, faults.TIMEOUT, f"Patroni does not report {name} as running", 0.5)
+
+
 def reconfigure(store, ports, work_mem):
     """The members notice the change only through their watches."""
     config = json.loads(store.etcdctl("get", f"{PREFIX}config", "--print-value-only"))
@@ -86,6 +96,7 @@ def judge(store, directory, checks):
         await_output(primary, "create table t (n int)", "")
         stack.enter_context(member(2, replica))
         await_output(replica, "select count(*) from t", "0")
+        await_running(store, "p2")
         reconfigure(store, ports, "5MB")
         original = await_longer_lease(store)
         with faults.repeating(sample, SAMPLE_PAUSE):
