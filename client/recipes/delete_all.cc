@@ -2,6 +2,7 @@
 
 #include <limits>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -11,6 +12,7 @@
 #include "client/recipes/blocking.h"
 #include "client/recipes/calls.h"
 #include "client/recipes/composed_operation.h"
+#include "client/types/earlier_calls.h"
 
 namespace quorate {
 namespace internal {
@@ -23,7 +25,8 @@ namespace {
 bool StepsMaySucceed(const Error& error) {
   return error.code == ErrorCode::kUnsupported ||
          error.cause == ErrorCause::kIdempotencyKeyReused ||
-         (error.because == ErrorCode::kOverloaded && !error.maybe_applied());
+         (error.because == ErrorCode::kOverloaded &&
+          ClassOfOwnCall(error) == ErrorClass::kNotExecuted);
 }
 
 // The transaction has the caller's idempotency key. The cluster also stores its failure, so a
@@ -55,8 +58,9 @@ class FirstDeleteOperation final : public ComposedOperation<DeleteRangeReply> {
     }
     const Error& error = reply.error();
     if (error.code == ErrorCode::kTooLarge) return SubmitFirstStep(kFallbackStep);
-    if (StepsMaySucceed(error)) return SubmitFirstStep(0);
-    Complete(tl::make_unexpected(error));
+    if (!StepsMaySucceed(error)) return Complete(tl::make_unexpected(error));
+    if (error.because == ErrorCode::kOverloaded) overload_ = error;
+    SubmitFirstStep(0);
   }
 
   void SubmitFirstStep(std::uint64_t number) {
@@ -65,11 +69,18 @@ class FirstDeleteOperation final : public ComposedOperation<DeleteRangeReply> {
     SubmitStep(Calls::MakeDeleteRange(range_, max_keys_, step), &FirstDeleteOperation::OnStep);
   }
 
-  void OnStep(Result<DeleteRangeReply> step) { Complete(std::move(step)); }
+  // After an overload, the write that has the key may be the transaction of an earlier call.
+  void OnStep(Result<DeleteRangeReply> step) {
+    if (!step && overload_ && step.error().cause == ErrorCause::kIdempotencyKeyReused) {
+      return Complete(tl::make_unexpected(*overload_));
+    }
+    Complete(std::move(step));
+  }
 
   const Range range_;
   const std::uint32_t max_keys_;
   const WriteOptions options_;
+  std::optional<Error> overload_;  // the transaction's error
 };
 
 class DeleteAllOperation final : public ComposedOperation<DeleteRangeReply> {

@@ -136,6 +136,34 @@ TEST(ClientRange, DeleteAllTakesStepsOnlyIfTheyMaySucceed) {
   }
 }
 
+TEST(ClientRange, AKeyedDeleteAllTakesStepsAfterAnOverloadUnlessItsKeyIsUsed) {
+  for (const bool is_used : {false, true}) {
+    Store store(0);
+    const FakeNode node(
+        {}, [&, steps = store.Script()](FakeSession& session, const FakeRequest& request) {
+          if (request.command().has_range_transaction()) {
+            return session.Refuse(request, wire::OVERLOADED);
+          }
+          if (!is_used) return steps(session, request);
+          wire::ReplyHeader header;
+          header.mutable_error()->set_code(wire::INVALID);
+          header.mutable_error()->set_cause(wire::CAUSE_IDEMPOTENCY_KEY_REUSED);
+          session.Reply(request, header);
+        });
+    Client client(At({node.address()}));
+    WriteOptions options{.timeout = std::chrono::seconds(2)};
+    options.idempotency_key = "once";
+    const auto gone = client.DeleteAll(Range::All(), options);
+    ASSERT_EQ(gone.has_value(), !is_used);
+    if (gone) {
+      EXPECT_EQ(gone->deleted, 2007u);
+    } else {
+      EXPECT_EQ(gone.error().because, ErrorCode::kOverloaded);
+      EXPECT_TRUE(gone.error().earlier_call_unknown);
+    }
+  }
+}
+
 TEST(ClientRange, EachGoesWithoutWaitingToo) {
   Store store(2);
   const FakeNode node({}, store.Script());
