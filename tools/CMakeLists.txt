@@ -25,7 +25,8 @@ quorate_library(quorate_tools
   import/base64_evidence.cc import/source.cc import/ttl.cc
   kv/change_command.cc kv/child.cc kv/deferred_suspension.cc kv/delete_range.cc kv/explain.cc kv/get.cc kv/lock.cc kv/scan.cc
   kv/transaction_text.cc kv/txn.cc kv/watch.cc
-  kv/descendants.cc kv/elect.cc kv/history.cc kv/lease.cc kv/lock_holder.cc kv/range_text.cc kv/supervised_command.cc
+  kv/descendants.cc kv/elect.cc kv/group_kill_switch.cc kv/history.cc kv/lease.cc kv/lock_holder.cc kv/range_text.cc
+  kv/supervised_command.cc
   kv/delete_batch.cc kv/delete_output.cc kv/lock_deadline.cc kv/writes.cc
   trace/clock_offsets.cc trace/log_file.cc trace/log_index.cc trace/log_line.cc trace/run_starts.cc
   trace/logs.cc trace/merged_logs.cc trace/trace.cc

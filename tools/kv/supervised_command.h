@@ -12,6 +12,7 @@
 #include "tools/kv/child.h"
 #include "tools/kv/deferred_suspension.h"
 #include "tools/kv/descendants.h"
+#include "tools/kv/group_kill_switch.h"
 
 namespace quorate::tools {
 
@@ -53,6 +54,7 @@ class SupervisedCommand {
   DeferredSuspension suspension_;
   Descendants descendants_;  // precedes child_, which would otherwise count as an earlier child
   Child child_;
+  GroupKillSwitch kill_switch_{child_.pid()};
   Condition overdue_ = [] { return false; };
   std::set<pid_t> signalled_;
   bool group_ended_ = false;  // Its ID may then be reused.

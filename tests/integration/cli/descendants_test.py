@@ -31,6 +31,14 @@ def status_of(pid, field):
     return Path(f"/proc/{pid}/status").read_text(encoding="utf-8").split(f"\n{field}:")[1].split()[0]
 
 
+def has_ended(pid):
+    """A container's first process may never reap an orphan."""
+    try:
+        return status_of(pid, "State") == "Z"
+    except (FileNotFoundError, ProcessLookupError):
+        return True
+
+
 class Job:
     """A `quorate` process in a session and a directory of its own."""
 
@@ -174,6 +182,17 @@ class Descendants(ClusterTest):
         job = self.hold()
         os.kill(job.pid("shell"), signal.SIGKILL)
         self.assert_ends(job, 128 + signal.SIGKILL)
+
+    def test_a_killed_holder_takes_the_process_group_of_its_command_along(self):
+        for asked_to_stop in (False, True):
+            job = self.hold()
+            if asked_to_stop:  # This ends the shell, but not its workers.
+                job.process.terminate()
+                job.signals()
+            job.process.kill()
+            for worker in ("shell", "background", "foreground"):
+                wait_until(lambda pid=job.pid(worker): has_ended(pid), PATIENCE, f"{worker} still runs")
+            self.assertFalse(has_ended(job.pid("session")))
 
     def test_only_a_second_signal_kills_while_the_lock_is_held(self):
         job = self.hold("elect", stderr=subprocess.PIPE)
