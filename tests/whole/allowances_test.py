@@ -28,7 +28,8 @@ class Allowances(SimulationTest):
 
     def test_a_limited_delete_does_not_start_just_before_its_deadline(self):
         seen = json.loads(self.script(Path(__file__).with_name("late_deletes.py").read_text() + "report()"))
-        self.assertEqual(seen, {"early": ["OK", 0], "late": ["OVERLOADED", 12_000], "unlimited": ["OK", 0]})
+        self.assertEqual(seen.pop("late"), ["OVERLOADED", 12_000])
+        self.assertEqual(seen, dict.fromkeys(("early", "unlimited", "global"), ["OK", 0]))
 
     def test_the_injected_bug_repeats_writes(self):
         self.assertGreater(len(self.append("deferred-twice")), APPENDS)

@@ -7,7 +7,8 @@ from cluster import Cluster
 from wire import Code, Connection, encode
 
 KEYS = 12_000  # so many that the first attempt is deferred
-DEADLINE_MS = 200
+LIMIT = 2 << 20  # bytes, which those keys do not exceed
+DEADLINE_MS, LATE_MS = 200, 152
 
 
 def delete_command(prefix, max_deleted_bytes):
@@ -32,5 +33,7 @@ def attempt(cluster, prefix, max_deleted_bytes, late_ms):
 def report():
     with Cluster(3) as cluster:
         cluster.wait_ready()
-        cases = {"early": (2 << 20, 20), "late": (2 << 20, 155), "unlimited": (0, 155)}
-        print(json.dumps({name: attempt(cluster, name, *case) for name, case in cases.items()}))
+        cases = {"early": (LIMIT, 20), "late": (LIMIT, LATE_MS), "unlimited": (0, LATE_MS)}
+        seen = {name: attempt(cluster, name, *case) for name, case in cases.items()}
+        cluster.administer("global", "add", "global/", "--wait", f"{LATE_MS}ms")
+        print(json.dumps(seen | {"global": attempt(cluster, "global", LIMIT, 0)}))
