@@ -127,6 +127,13 @@ std::string CommandLock::LostMessage() const {
 }
 
 ExitCode CommandLock::RunCommand() {
+  const auto status = SuperviseCommand();
+  if (!status) return status.error();
+  Release();
+  return interrupt_.raised() ? kExitInterrupted : static_cast<ExitCode>(*status);
+}
+
+tl::expected<int, ExitCode> CommandLock::SuperviseCommand() {
   const std::string token = std::to_string(fencing_token());
   if (settings_.verbose)
     PrintError("holding " + Escape(arguments_.name) + ", fencing token " + token);
@@ -134,7 +141,7 @@ ExitCode CommandLock::RunCommand() {
   SupervisedCommand command(interrupt_, arguments_.command, "QUORATE_FENCING_TOKEN", token);
   if (!command.started()) {
     PrintError("cannot start a process");
-    return kExitOther;
+    return tl::make_unexpected(kExitOther);
   }
   command.SetDeadline([&] { return deadline.ExpiryIsNear(); });
   bool lost = false;
@@ -148,9 +155,8 @@ ExitCode CommandLock::RunCommand() {
   if (lost) PrintError(LostMessage() + ", terminating the command");
   const int status = command.ExitStatus();
   if (status == 127) PrintError("cannot run " + arguments_.command.front());
-  if (lost) return kExitRefused;
-  Release();
-  return interrupt_.raised() ? kExitInterrupted : static_cast<ExitCode>(status);
+  if (lost) return tl::make_unexpected(kExitRefused);
+  return status;
 }
 
 // Only a command that was asked to stop may take its time. One that crashed needs a successor.

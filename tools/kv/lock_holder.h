@@ -47,6 +47,8 @@ class CommandLock {
   void ReportWait(const LockHolder& holder);
   std::string Describe(const LockHolder& holder) const;
   std::string LostMessage() const;
+  // Returns the command's exit status, unless it did not start or the lock was lost.
+  tl::expected<int, ExitCode> SuperviseCommand();
   void StopCommand(SupervisedCommand& command, LockDeadline& deadline);
   void Release();
 
