@@ -16,12 +16,13 @@ from processes import BIN, ROOT
 NO_STALLS = Conditions(
     seed=1,
     preempt_one_in=128,
-    stall_one_in=1 << 30,
+    stall_one_in=0,
     slow_thread="",
     slow_one_in=0,
     latency_us=100,
     sync_us=400,
     window=1 << 20,
+    late_one_in=0,
 )
 EXECUTE = "import os, sys; os.execv(sys.argv[1], sys.argv[1:])"
 

@@ -32,6 +32,7 @@ class Conditions:
     latency_us: int
     sync_us: int
     window: int
+    late_one_in: int = 2_000
 
     def without_stalls(self) -> "Conditions":
         """For a test that judges latency, which the stalls would distort."""

@@ -36,6 +36,7 @@ Conditions ParseConditions(const Json& json) {
                         .stall_one_in = json.at("stall_one_in"),
                         .slow_one_in = json.at("slow_one_in"),
                         .latency = 1us * json.at("latency_us").get<long>(),
+                        .late_one_in = json.at("late_one_in"),
                         .sync_time = 1us * json.at("sync_us").get<long>(),
                         .window = json.at("window")};
   json.at("slow_thread")

@@ -11,7 +11,6 @@ namespace {
 constexpr std::uint64_t kFirstEphemeralPort = 32'768;
 constexpr std::uint64_t kEphemeralPorts = 61'000 - kFirstEphemeralPort;
 constexpr std::uint64_t kSplitOneIn = 64;
-constexpr std::uint64_t kLateOneIn = 2'000;
 constexpr Time kMaxLateness = 20ms;
 // Each further attempt waits about twice as long, as on Linux.
 constexpr Time kFirstRetransmission = 200ms;
@@ -85,7 +84,7 @@ void Network::Close(Descriptor& descriptor, bool silently) {
 }
 
 Time Network::NextArrival() {
-  const Time jitter = chance_.OneIn(kLateOneIn) ? kMaxLateness : latency_;
+  const Time jitter = chance_.OneIn(late_one_in_) ? kMaxLateness : latency_;
   return clock_.now() + latency_ + chance_.Below(jitter);
 }
 

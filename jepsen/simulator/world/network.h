@@ -15,11 +15,12 @@ namespace quorate::whole {
 class Network {
  public:
   Network(const Scheduler& clock, Descriptors& descriptors, Chance chance, Time latency,
-          std::size_t window)
+          std::uint64_t late_one_in, std::size_t window)
       : clock_(clock),
         descriptors_(descriptors),
         chance_(chance),
         latency_(latency),
+        late_one_in_(late_one_in),
         window_(window) {}
 
   // Port 0 selects a free one. Both fail only if the port has a listener, as with SO_REUSEADDR.
@@ -79,6 +80,7 @@ class Network {
   Chance chance_;
   Links links_{Chance(chance_.Next(), 0)};
   const Time latency_;
+  const std::uint64_t late_one_in_;
   const std::size_t window_;
   std::uint64_t ports_assigned_ = 0;
   SharedMap<std::uint16_t, Descriptor*> listeners_;

@@ -32,6 +32,7 @@ struct Conditions {
   std::array<char, 16> slow_thread{};  // the name of a node's thread that also stalls briefly
   std::uint64_t slow_one_in = 0;
   Time latency = 50us;
+  std::uint64_t late_one_in = 0;  // of all packets, which then take up to 20 ms longer
   Time sync_time = 500us;
   std::size_t window = std::size_t{1} << 18;
 };
@@ -58,7 +59,11 @@ struct World {
   int launcher_pid = 0;
   Scheduler scheduler{Chance(conditions.seed, 1)};
   Descriptors descriptors{scheduler};
-  Network network{scheduler, descriptors, Chance(conditions.seed, 2), conditions.latency,
+  Network network{scheduler,
+                  descriptors,
+                  Chance(conditions.seed, 2),
+                  conditions.latency,
+                  conditions.late_one_in,
                   conditions.window};
   SharedMap<MachineId, Machine> machines;
   Chance stalls{conditions.seed, 3};
