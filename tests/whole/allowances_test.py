@@ -3,9 +3,11 @@
 
 import json
 import unittest
+from dataclasses import replace
 from pathlib import Path
 
 from harness import VALID
+from harness.simulation import conditions
 from simulation_support import SimulationTest
 
 APPENDS = 60
@@ -27,7 +29,8 @@ class Allowances(SimulationTest):
         self.assertEqual(self.append("", ordered=True, expensive=True), list(range(APPENDS)))
 
     def test_a_limited_delete_does_not_start_just_before_its_deadline(self):
-        seen = json.loads(self.script(Path(__file__).with_name("late_deletes.py").read_text() + "report()"))
+        steady = replace(conditions.of_seed(1).without_stalls(), late_one_in=0)
+        seen = json.loads(self.script(Path(__file__).with_name("late_deletes.py").read_text() + "report()", steady))
         self.assertEqual(seen.pop("late"), ["OVERLOADED", 12_000])
         self.assertEqual(seen, dict.fromkeys(("early", "unlimited", "global"), ["OK", 0]))
 
