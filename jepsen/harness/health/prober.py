@@ -49,10 +49,9 @@ Result = tuple[str, str]  # and its detail
 
 
 def prepare(cluster: Cluster) -> None:
-    """Lets the harness use the HTTP API from another network namespace. Call it before the nodes start."""
+    """Opens the HTTP API, without which /readyz does not cover forwarded writes. Call it before the nodes start."""
     for node in cluster:
-        if node.host != "127.0.0.1":
-            node.environment["QUORATE_HTTP_API"] = "true"
+        node.environment["QUORATE_HTTP_API"] = "true"
 
 
 def write_result(status: int, body: str) -> Result:

@@ -185,6 +185,11 @@ class Probing(unittest.TestCase):
         ):
             self.assertEqual(self.result_of_write(before, after), result, (before, after))
 
+    def test_a_node_on_the_loopback_address_must_check_its_forwarding_too(self):
+        node = mock.Mock(host="127.0.0.1", environment={})
+        prober.prepare([node])
+        self.assertEqual(node.environment, {"QUORATE_HTTP_API": "true"})
+
     def test_a_write_fails_unless_its_node_restarts(self):
         for restarts, expected in ((False, checker.FAILED), (True, checker.LOST)):
             results = queue.Queue()
