@@ -53,13 +53,16 @@ void Interrupt::SetHandler(std::function<void()> handler) {
 
 void Interrupt::HandleTerminalSignals() {
   may_exit_at_once = &exit_on_repeat_;
+  // Asio has one handler for all signals. AddressSanitizer would report none for SIGRTMAX.
+  struct sigaction of_asio {};
+  ::sigaction(SIGINT, nullptr, &of_asio);
+  asio_signal_handler = of_asio.sa_handler;
   for (const int number : CatchableFatalSignals()) {
     struct sigaction action {};
     ::sigaction(number, nullptr, &action);
     if (action.sa_handler != SIG_DFL && number != SIGINT && number != SIGTERM) continue;
     signals_.add(number);
     ::sigaction(number, nullptr, &action);
-    asio_signal_handler = action.sa_handler;
     action.sa_sigaction = RecordInterrupt;
     action.sa_flags |= SA_SIGINFO;
     ::sigaction(number, &action, nullptr);
