@@ -6,7 +6,7 @@
 name: quorate
 
 x-node: &node
-  image: quorate:0.22.0
+  image: quorate:0.23.0
   pull_policy: never  # node1 builds the image
   restart: unless-stopped
   stop_grace_period: 40s

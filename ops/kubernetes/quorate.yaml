@@ -66,7 +66,7 @@ spec:
                 matchLabels: {app: quorate}
       containers:
         - name: quorated
-          image: quorate:0.22.0  # built from the Dockerfile: add your registry
+          image: quorate:0.23.0  # built from the Dockerfile: add your registry
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false
@@ -182,7 +182,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: quorate:0.22.0
+              image: quorate:0.23.0
               imagePullPolicy: IfNotPresent
               command: [quorate, backup, --dir, /backups, --keep, "7", --deadline, 1m]
               securityContext:

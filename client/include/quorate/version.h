@@ -2,7 +2,7 @@
 #pragma once
 
 #define QUORATE_VERSION_MAJOR 0
-#define QUORATE_VERSION_MINOR 22
+#define QUORATE_VERSION_MINOR 23
 #define QUORATE_VERSION_PATCH 0
 
 // For comparisons: 1002003 is 1.2.3.
