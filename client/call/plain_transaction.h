@@ -1,12 +1,9 @@
-// The library builds every transaction as a wire::RangeTransaction. Up to release 0.21.0, one of
-// single keys was a plain wire::Transaction. An operation with `has_plain_form` still needs that:
-//
-// - The fingerprint of an idempotency key is a hash of the plain form, so that a retry matches
-//   across releases. The stored result of a repeated write may therefore have either form.
-// - Below kRewritesFeatureVersion, only the plain form may write a key twice, or put it blindly.
+// The library sends every transaction as a wire::RangeTransaction. Up to release 0.21.0, one of
+// single keys was a plain wire::Transaction. For an operation with `has_plain_form`, the
+// fingerprint of an idempotency key is still a hash of the plain form, so that a retry matches
+// across releases. The stored result of a repeated write may therefore have either form.
 #pragma once
 
-#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,8 +13,6 @@ class WriteResult;
 }  // namespace quorate::wire
 
 namespace quorate::internal {
-
-inline constexpr std::uint32_t kRewritesFeatureVersion = 23;
 
 // Returns an encoded command with a plain transaction in place of its range transaction. Returns
 // nullopt if the plain form cannot express it, or if the leader would reject it for its size.

@@ -7,7 +7,6 @@
 #include <variant>
 
 #include "client/call/commands.h"
-#include "client/call/plain_transaction.h"
 #include "client/common/invariant.h"
 #include "client/common/situation.h"
 #include "client/core/explain.h"
@@ -76,8 +75,6 @@ CallAttempt& PrepareAttempt(Call& call, Node& node, TimePoint now) {
   attempt.sent_at_boot_time = BootClock::now();
   WriteProgress& write = call.write;
   if (!call.was_sent()) write.first_sent = attempt.sent_at_boot_time;
-  write.prefers_plain_form =
-      call.operation.has_plain_form && !node.ClusterSupports<kRewritesFeatureVersion>();
   if (write.seq != 0) {
     // A fresh SessionRef lets the cluster drop the results that were acknowledged in the meantime.
     std::string& command = std::get<WriteRequest>(call.request).command;

@@ -29,12 +29,6 @@ inline RetryFacts::SessionUse SessionUseOf(const Call& call) {
           .repeatable = call.repeatable()};
 }
 
-// Whether the node's handshake shows that it would misread the request. A node of the previous
-// release would ignore the direction of a scan.
-inline bool WouldMisread(const Node& node, const Call& call) {
-  return IsDescendingScan(call) && node.ready() && !node.connection->scans_descending();
-}
-
 // Rejects the attempt if the connected node is bootstrapping, or has too many bytes in flight.
 Validation<ErrorPtr> ValidateDestination(const Call& call, const Node& node);
 std::chrono::milliseconds TimeoutForNode(const Call& call, const Node& node, TimePoint now);

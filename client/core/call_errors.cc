@@ -52,15 +52,6 @@ Error NoAnswerError(const Call& call, const NodeTable& nodes) {
   return TroubleError(worst, "no node answered: " + nodes.Troubles());
 }
 
-Error NoDescendingScanError(const Node& node) {
-  Error error = MakeError(ErrorCode::kUnsupported, ErrorClass::kFinal,
-                          Name(node) +
-                              " runs a release without descending scans: finish the "
-                              "upgrade (docs/operations/upgrades.md)");
-  error.cause = ErrorCause::kFeatureVersion;
-  return error;
-}
-
 Error CursorLostError(std::string cause) {
   return MakeError(ErrorCode::kCursorExpired, ErrorClass::kFinal,
                    std::move(cause) + ": restart the scan");

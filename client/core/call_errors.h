@@ -21,9 +21,6 @@ Error NoUsableNodeError(const NodeTable& nodes);
 // Every node has been asked once without success.
 Error NoAnswerError(const Call& call, const NodeTable& nodes);
 
-// The node cannot serve a descending scan.
-Error NoDescendingScanError(const Node& node);
-
 // The node that holds a scan's cursor cannot be asked any more.
 Error CursorLostError(std::string cause);
 

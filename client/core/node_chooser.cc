@@ -44,13 +44,9 @@ Node* NodeChooser::Choose(const Call& call, TimePoint now) {
   return leader != nullptr && nodes_.Usable(*leader, now) ? leader : selector_.Nearest(now);
 }
 
-// A descending scan that resumes waits for the nodes that are down, because one of them began it.
 NodeChoice NodeChooser::ChooseWithoutNode(Call& call, TimePoint now) {
-  const std::uint64_t excluded = ExcludedNodes(call);
-  if (excluded == 0) return AwaitNextDial(call, now);
-  const TimePoint next_dial = nodes_.NextDial(excluded);
-  if (call.persistent && IsDescendingScan(call) && next_dial != TimePoint::max()) return next_dial;
-  return NodesExhausted{};
+  if (ExcludedNodes(call) != 0) return NodesExhausted{};
+  return AwaitNextDial(call, now);
 }
 
 NodeChoice NodeChooser::AwaitNextDial(Call& call, TimePoint now) {

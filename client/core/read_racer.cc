@@ -84,8 +84,7 @@ std::uint64_t ReadRacer::UnsuitableNodes(const Call& call) const {
   std::uint64_t unsuitable = call.route.unable;
   for (const auto& node : nodes_.nodes()) {
     const bool unavailable = node->denied() || node->founding || !IsWorthReaching(call, *node);
-    if (unavailable || WouldMisread(*node, call) || IsAwaiting(call, *node))
-      unsuitable |= node->bit();
+    if (unavailable || IsAwaiting(call, *node)) unsuitable |= node->bit();
   }
   return unsuitable;
 }

@@ -215,9 +215,7 @@ void Codec::AppendRequest(std::string& out, std::uint64_t request, const Call& c
     }
     default:
       FillHeader(request_, call, deadline_ms);
-      const std::string_view body = BodyOf(call.request);
-      const auto plain = call.write.prefers_plain_form ? ToPlainCommand(body) : std::nullopt;
-      wire::AppendFrame(out, call.operation.type, 0, request, request_, plain ? *plain : body);
+      wire::AppendFrame(out, call.operation.type, 0, request, request_, BodyOf(call.request));
   }
 }
 

@@ -224,7 +224,6 @@ bool Connection::TakeHello(const wire::Frame& frame) {
           ErrorCause::kFeatureVersion);
     return false;
   }
-  scans_descending_ = AnnouncesDescendingScans(hello);
   if (const std::optional<Breakage> refused = owner_.OnHello(*this, hello)) {
     Break(refused->code, refused->text);
     return false;

@@ -110,8 +110,6 @@ class Connection : public std::enable_shared_from_this<Connection> {
   const std::string& address() const { return settings_.address; }
   std::uint64_t serial() const { return settings_.serial; }
   bool ready() const { return state_ == State::kReady; }
-  // Whether the handshake has announced descending scans. Other nodes would scan upwards.
-  bool scans_descending() const { return scans_descending_; }
   // Replies to pings do not count.
   TimePoint last_received() const { return last_received_; }
   // Replies to pings count too.
@@ -234,7 +232,6 @@ class Connection : public std::enable_shared_from_this<Connection> {
   std::size_t ping_reply_bytes_ = 0;  // in the current read
 
   ScanCursors cursors_;
-  bool scans_descending_ = false;
 
   std::vector<Slot> slots_;
   std::vector<std::uint32_t> free_slots_;

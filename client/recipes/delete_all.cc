@@ -19,12 +19,10 @@ namespace internal {
 namespace {
 
 // These errors store no result, so the first step takes the idempotency key:
-// - The cluster is below feature version 23.
 // - An earlier call took steps. If any other write has the key, the step fails too.
 // - A busy leader had no time for the transaction, but gives short turns to steps.
 bool StepsMaySucceed(const Error& error) {
-  return error.code == ErrorCode::kUnsupported ||
-         error.cause == ErrorCause::kIdempotencyKeyReused ||
+  return error.cause == ErrorCause::kIdempotencyKeyReused ||
          (error.because == ErrorCode::kOverloaded &&
           ClassOfOwnCall(error) == ErrorClass::kNotExecuted);
 }

@@ -75,22 +75,6 @@ tl::expected<const Route*, HttpReply> ParseTarget(Exchange& exchange) {
   return found->route;
 }
 
-// The nodes deny such a caller too, but not those of an earlier release during an upgrade.
-bool AwaitsAccessControl(const Route& route, const gateway::UserClient& caller,
-                         const Options& cluster, const gateway::AccessRules& rules) {
-  return cluster.relies_on_access_control && !*rules.has_users &&
-         caller.name() == gateway::kAnonymousUser && route.path != "/v1/openapi.json";
-}
-
-HttpReply AccessControlOffReply() {
-  return gateway::ErrorReply(Error{
-      .code = ErrorCode::kDenied,
-      .detail = "authentication required: access control is off, so this port serves only users of "
-                "a client certificate. Use one, or have an administrator run `quorate access on`",
-      .leader = {},
-      .cause = ErrorCause::kAuthenticationRequired});
-}
-
 Options ClientOptions(Options options) {
   options.name = "http";
   options.gateway = true;
@@ -176,9 +160,6 @@ void HttpApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
                               .reads = &reads_};
   auto route = http_api::ParseTarget(exchange);
   if (!route) return reject(std::move(route.error()));
-  if (http_api::AwaitsAccessControl(**route, *user_client, client_options(), access_rules_)) {
-    return reject(http_api::AccessControlOffReply());
-  }
   std::make_shared<http_api::AdmittedRequest>(**route, std::move(exchange), std::move(id),
                                               std::move(respond), load_)
       ->Start();

@@ -112,7 +112,7 @@ User UpdatedUser(const Access& current, const UserArguments& arguments) {
   return user;
 }
 
-// A change can succeed with such a name if the user already had it, or below feature version 23.
+// A change can succeed with such a name if the user already had it.
 void LeaveOutMissingRoles(const Access& current, User& user) {
   std::erase_if(user.roles, [&](const std::string& role) {
     const bool missing = std::ranges::count(current.roles, role, &Role::name) == 0;

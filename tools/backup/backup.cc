@@ -241,9 +241,6 @@ class Backup {
   }
 
   tl::expected<std::uint64_t, Failure> WriteFrom(std::uint64_t node) {
-    if (!arguments_.behind_is_fine) {
-      if (const auto caught_up = source_->CatchUp(); !caught_up) return Refused(caught_up.error());
-    }
     auto taken = source_->Await(client_.AsyncTakeStorageSnapshot(
         OptionsFor(settings_, node, kSnapshotTimeout, arguments_.behind_is_fine),
         boost::asio::use_future));

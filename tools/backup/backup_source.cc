@@ -14,7 +14,6 @@ namespace {
 // A silent member delays the choice by no more than this. A slow connection continues meanwhile.
 constexpr std::chrono::milliseconds kSurveyTimeout{2'000};
 constexpr std::chrono::milliseconds kPauseBetweenRounds{250};
-constexpr std::chrono::milliseconds kCatchUpTimeout{5'000};
 // A member that is unready for this long is left for one that is ready.
 constexpr std::chrono::seconds kMaxUnreadyTime{3};
 // Without such a member, only silence ends the wait, after this time or --deadline.
@@ -54,8 +53,6 @@ Result<std::uint64_t> BackupSource::Next() {
     for (const NodeReport& node : ranked) {
       const bool allowed = settings_.node == 0 || node.id == settings_.node;
       if (!allowed || !tried_.insert(node.id).second) continue;
-      // That release takes a snapshot of a state that is up to two seconds old.
-      catches_up_itself_ = !node.status->version.starts_with("0.21.");
       return current_ = node.id;
     }
     // Repeating a wrong password would lock the user out.
@@ -66,20 +63,6 @@ Result<std::uint64_t> BackupSource::Next() {
     std::this_thread::sleep_for(kPauseBetweenRounds);
     tried_.clear();
   }
-}
-
-// No lease follows the largest ID, so this strong read returns nothing and needs no permission.
-Validation<Error> BackupSource::CatchUp() {
-  if (catches_up_itself_) return {};
-  const auto read = client_.ListLeases(
-      UINT64_MAX, ReadOptions().Level(kStrong).Node(current_).Timeout(kCatchUpTimeout));
-  if (read) return {};
-  if (read.error().code == ErrorCode::kDenied) return tl::make_unexpected(read.error());
-  return tl::make_unexpected(SourceError(
-      ErrorCode::kNoQuorum,
-      "node " + std::to_string(current_) +
-          " cannot confirm that it has all acknowledged writes: " + read.error().detail +
-          ". Use another node, or accept its state without a quorum with --behind-is-fine"));
 }
 
 Error BackupSource::DescribeNoSource(const std::vector<NodeReport>& nodes) const {

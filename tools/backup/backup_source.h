@@ -8,7 +8,6 @@
 #include <set>
 #include <vector>
 
-#include "client/common/validation.h"
 #include "quorate/client.h"
 #include "tools/common/nodes.h"
 #include "tools/common/settings.h"
@@ -34,9 +33,6 @@ class BackupSource {
   // Returns the member for the next attempt. The error says why none could be reached.
   Result<std::uint64_t> Next();
 
-  // Makes sure that a snapshot of that member will contain all acknowledged writes.
-  Validation<Error> CatchUp();
-
   // Waits for a reply of that member, unless it stops working.
   template <typename T>
   Result<T> Await(std::future<Result<T>> reply) {
@@ -61,7 +57,6 @@ class BackupSource {
   const Clock::time_point deadline_;
   std::set<std::uint64_t> tried_;  // in this round
   std::uint64_t current_ = 0;
-  bool catches_up_itself_ = false;
   std::optional<Clock::time_point> failing_since_;
 };
 

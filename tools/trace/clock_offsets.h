@@ -9,8 +9,8 @@
 namespace quorate::tools {
 
 // Sets the offset of every stretch. The reference is the median of the nodes' clocks at the start
-// of the logs, continued by the processes' uptimes. A node whose log has no measurement of a peer,
-// as in release 0.21, is placed by the times at which it learned of new leaders.
+// of the logs, continued by the processes' uptimes. A node whose log has no measurement of a peer
+// is placed by the times at which it learned of new leaders.
 void EstimateClockOffsets(std::vector<LogIndex>& logs);
 
 // A few sentences for each node whose clock was noticeably wrong.

@@ -144,8 +144,8 @@ class Client : public AsyncLeaseCalls {
   Result<DeleteRangeReply> DeleteRange(const Range& range, std::uint32_t max_keys,
                                        const WriteOptions& o = {});
   // Deletes a range of up to about 2 MB or 14,000 keys at one index. It takes steps for a larger one,
-  // or if the leader is overloaded or below feature version 23 (DeleteRangeReply::steps). Each has
-  // the whole timeout. After an error, the finished steps stay: call it again.
+  // or if the leader is overloaded (DeleteRangeReply::steps). Each has the whole timeout.
+  // After an error, the finished steps stay: call it again.
   Result<DeleteRangeReply> DeleteAll(const Range& range, const WriteOptions& o = {});
   // Reads the key, calls `function` on this thread, and writes its result if the key is unchanged.
   // After a conflict it backs off and starts again. The result is applied at most once.

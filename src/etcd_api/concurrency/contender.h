@@ -41,7 +41,7 @@ class Contender : public WaitingCall {
   void AwaitDeletion(const std::string& key, const Token& position);
   void OnWaitFailed(const Error& error);
   void Withdraw();
-  void DeleteKey(bool is_retry);
+  void DeleteKey();
 
   RangePut MakePut() const;
 

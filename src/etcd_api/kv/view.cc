@@ -268,11 +268,6 @@ void Execution::Scan(const Part& part, const std::string& last) {
 }
 
 void Execution::OnScanFailed(Error error) {
-  // The node runs the previous release, so the collector sorts the records.
-  if (error.code == ErrorCode::kUnsupported && std::exchange(query_.scans_descending, false)) {
-    StartOver();
-    return Continue();
-  }
   const bool lost = error.code == ErrorCode::kCompacted || internal::IsCausedByCorruption(error);
   const bool leader_has_it = lost && view_->kept_view != 0;
   if (leader_has_it && !std::exchange(at_leader_, true)) return Continue();

@@ -105,7 +105,7 @@ void DeclareIdentity(Declaration& declare, Flags& flags) {
           ParseNumber<std::uint32_t>,
           "Keep the cluster's feature version from rising above this one, so that an upgrade can "
           "be rolled back. Pass the FEAT value that `quorate status` shows before the upgrade, "
-          "such as 22. To release the hold, restart every node without it")
+          "such as 23. To release the hold, restart every node without it")
       .Transform(ReadFeatureHold, "VERSION|off");
 }
 

@@ -279,7 +279,6 @@ void PutBody(const raft::MessageBody& from, peer::RaftMessage& to, std::string& 
           },
           [&](const raft::ReadIndexRequest& request) {
             to.mutable_read_index_request()->set_id(request.id);
-            to.mutable_read_index_request()->set_lease(true);
           },
           [&](const raft::ReadIndexReply& reply) {
             auto* out = to.mutable_read_index_reply();

@@ -69,7 +69,7 @@ void PeerProber::OnPong(raft::NodeId peer, std::uint64_t number, PeerClock clock
   clock.uptime_difference += clock.error;
   record.samples.push_back({now, round_trip, clock.wall_difference});
   LinkStats& link = links_[peer];
-  link.clock = clock.run != 0 ? std::optional(clock) : std::nullopt;
+  link.clock = clock;
   link.last_pong = now;
   link.round_trips.Observe(static_cast<std::uint64_t>(round_trip.count()));
   link.lowest_round_trip = std::min(round_trip, link.lowest_round_trip.value_or(round_trip));

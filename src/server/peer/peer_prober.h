@@ -37,7 +37,7 @@ struct LinkRejection {
 struct PeerClock {
   raft::Duration wall_difference{0};
   raft::Duration uptime_difference{0};
-  std::uint64_t run = 0;    // the peer's RunId(), or 0 if its release reports no uptime
+  std::uint64_t run = 0;    // the peer's RunId()
   raft::Duration error{0};  // the most that either difference is wrong by
 };
 
@@ -71,7 +71,7 @@ struct LinkStats {
   std::optional<raft::Time> last_ping;   // from the peer
   std::optional<raft::Time> last_pong;
   std::optional<raft::Duration> clock_offset;  // the peer's wall clock minus this node's
-  std::optional<PeerClock> clock;              // from the last pong, if that named a run
+  std::optional<PeerClock> clock;              // from the last pong
   NodeLatency reported;                        // cleared after 5 s without a report
   Placement placement;                         // from the last ping, however old
   LinkRejection rejection;

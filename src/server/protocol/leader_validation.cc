@@ -6,11 +6,8 @@
 #include <string>
 #include <vector>
 
-#include "client/proto/duplicate_keys.h"
 #include "src/server/protocol/errors.h"
 #include "src/server/protocol/required_feature.h"
-#include "storage/state/commands/feature_gate.h"
-#include "storage/state/commands/features.h"
 
 namespace quorate::server {
 namespace {
@@ -100,27 +97,11 @@ Validation<wire::Error> ValidateFeatureVersion(const wire::Command& command,
       fmt::format("{} requires {}", required.name, MissingFeatureReason(core, required.version))));
 }
 
-// The etcd port of the previous release relies on this code and cause.
-Validation<wire::Error> ValidateRepeatedWrites(const wire::Command& command,
-                                               const raft::Raft& core) {
-  constexpr std::uint32_t kRequired = storage::FeatureGate<storage::feature::kOneTransaction>();
-  if (core.configuration().feature_version >= kRequired ||
-      !wire::HasDuplicateKey(command.range_transaction())) {
-    return {};
-  }
-  return tl::make_unexpected(
-      MakeError(wire::INVALID, wire::CAUSE_DUPLICATE_KEY,
-                "duplicate key: a branch that puts a key twice, or both puts and deletes it, "
-                "requires " +
-                    MissingFeatureReason(core, kRequired)));
-}
-
 }  // namespace
 
 Validation<wire::Error> ValidateAtLeader(const wire::Command& command, const raft::Raft& core) {
   if (core.role() != raft::Role::kLeader) return {};
   if (auto valid = ValidateIncarnation(command, core.incarnation()); !valid) return valid;
-  if (auto valid = ValidateRepeatedWrites(command, core); !valid) return valid;
   return ValidateFeatureVersion(command, core);
 }
 
