@@ -367,10 +367,15 @@ class Building(Machine):
         self.assertNotIn("first build", self.build_for_cluster(1))
         self.assertIn("first build", self.shell("./run build", 1))
 
+    def test_nothing_is_announced_if_nothing_is_to_be_built(self):
+        self.assertIn("building", self.build_for_cluster())
+        self.fake("ninja", "echo 'ninja: no work to do.'")
+        self.assertNotIn("building", self.build_for_cluster())
+
     def test_progress_and_errors_are_shown_without_a_terminal(self):
         self.fake("ninja", '[ "$3" != build.ninja ] || exit 0; echo "[1/9] Building a.o"; printf "a.cc: error"; exit 1')
         output = self.shell("./run build", 1, QUORATE_PROGRESS_SECONDS="0")
-        self.assertRegex(output, r"building, \d+ s: \[1/9\] under a minute left\n")
+        self.assertRegex(output, r"building, \d+ s: \[1/9\]\n")
         self.assertIn("\na.cc: error\n", output)
 
 

@@ -127,17 +127,23 @@ fail_build() {
   die "the first build failed with $(cat "build/$1/versions.txt").$(advice_on_versions)"
 }
 
+# is_up_to_date DIRECTORY TARGETS...: with the manifest's usual name, Ninja's dry run would stop at CMake's check of file patterns,
+# which is never up to date.
+is_up_to_date() {
+  echo 'include build.ninja' >"$1/dry_run.ninja"
+  [[ $(ninja -C "$1" -f dry_run.ninja -n "${@:2}" 2>&1) == *'no work to do'* ]]
+}
+
 # build PRESET [TARGETS...]: after `prepare`.
 build() {
-  local preset=$1 jobs plan goal; shift
+  local preset=$1 jobs goal; shift
   goal=${*:-all}
   configure "$preset"
   jobs=$(job_count "$preset")
   quietly configuring ninja -C "build/$preset" build.ninja
-  plan=$(planned_steps "build/$preset" "$@")
-  if [[ $plan != *'no work to do'* ]]; then
+  if ! is_up_to_date "build/$preset" "$@"; then
     say "building build/$preset"
-    NINJA_STATUS='[%f/%t] ' ninja -C "build/$preset" -j "$jobs" "$@" 2>&1 | show_build_progress "build/$preset" "$jobs" "$plan" ||
+    NINJA_STATUS='[%f/%t] ' ninja -C "build/$preset" -j "$jobs" "$@" 2>&1 | show_build_progress "build/$preset" ||
       fail_build "$preset" "$goal"
   fi
   grep -qsxF -- "$goal" "build/$preset/goals.txt" || echo "$goal" >>"build/$preset/goals.txt"

@@ -1,11 +1,4 @@
-# The progress lines of a build: its steps, the remaining time and the targets that are compiling. Needs progress.sh.
-
-# planned_steps DIRECTORY TARGETS...: prints Ninja's dry run. With the manifest's usual name, that run would stop at CMake's
-# check of file patterns, which is never up to date.
-planned_steps() {
-  echo 'include build.ninja' >"$1/dry_run.ninja"
-  NINJA_STATUS='' ninja -C "$1" -f dry_run.ninja -n "${@:2}" 2>&1 || true
-}
+# The progress lines of a build: its steps, the elapsed time and the targets that are compiling. Needs progress.sh.
 
 # compiling_targets DIRECTORY. Ninja reports a step only when it has ended, so the running ones are found among the processes.
 compiling_targets() {
@@ -16,19 +9,13 @@ compiling_targets() {
   done | tr '\0' '\n' | awk '!seen[$0]++ { printf "%s%s", count++ ? ", " : "", $0 }'
 }
 
-# describe_build SECONDS LINE: uses the variables of show_build_progress.
+# describe_build DIRECTORY LINE: LINE is Ninja's latest.
 describe_build() {
-  local remaining targets
-  remaining=$(awk -f tools/scripts/remaining_time.awk -v elapsed="$1" -v jobs="$jobs" - "$directory" <<<"$plan
-$earlier_log")
-  targets=$(compiling_targets "$directory")
-  [[ ! $2 =~ ^\[[0-9/]+\] ]] || printf '%s ' "${BASH_REMATCH[0]}"
-  echo "$remaining${targets:+, compiling $targets}"
+  local steps= targets
+  targets=$(compiling_targets "$1")
+  [[ ! $2 =~ ^\[[0-9/]+\] ]] || steps=${BASH_REMATCH[0]}
+  echo "$steps${targets:+${steps:+ }compiling $targets}"
 }
 
-# show_build_progress DIRECTORY JOBS PLAN: reads Ninja's output. PLAN is the output of planned_steps.
-show_build_progress() {
-  local directory=$1 jobs=$2 plan=$3 earlier_log
-  earlier_log=$(cat "$directory/.ninja_log" 2>/dev/null || true)
-  show_progress building '^(\[[0-9]+/[0-9]+\] |ninja: Entering|-- )' describe_build
-}
+# show_build_progress DIRECTORY: reads Ninja's output.
+show_build_progress() { show_progress building '^(\[[0-9]+/[0-9]+\] |ninja: Entering|-- )' describe_build "$1"; }

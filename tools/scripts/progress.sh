@@ -12,10 +12,10 @@ shell_words() {
 }
 say() { printf '%s\n' "$*" >&2; }
 
-# show_progress LABEL PATTERN [DESCRIBE]: reads a command's output. Prints the latest line that matches PATTERN every 10 s, even
-# while the command is silent, and every other line at once. `DESCRIBE SECONDS LINE` prints a replacement for that latest line.
+# show_progress LABEL PATTERN [DESCRIBE...]: reads a command's output. Prints the latest line that matches PATTERN every 10 s, even
+# while the command is silent, and every other line at once. `DESCRIBE... LINE` prints a replacement for that latest line.
 show_progress() {
-  local label=$1 pattern=$2 describe=${3:-} start=$SECONDS shown=$SECONDS latest='' line='' part text status=0
+  local label=$1 pattern=$2 start=$SECONDS shown=$SECONDS latest='' line='' part text status=0; shift 2
   while [ $status != 1 ]; do  # `read` returns 1 at the end of the input, and more than 128 after a timeout
     IFS= read -r -t 1 part && status=0 || status=$?
     line+=$part
@@ -25,7 +25,7 @@ show_progress() {
     fi
     if [ $((SECONDS - shown)) -ge "${QUORATE_PROGRESS_SECONDS:-10}" ]; then
       text=$latest
-      [ -z "$describe" ] || text=$("$describe" $((SECONDS - start)) "$latest" </dev/null)
+      [ $# = 0 ] || text=$("$@" "$latest" </dev/null)
       say "  $label, $((SECONDS - start)) s${text:+: ${text:0:100}}"
       shown=$SECONDS
     fi
