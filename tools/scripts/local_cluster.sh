@@ -60,7 +60,7 @@ require_state_of_running_nodes() {
     die "$state was deleted, but its nodes still run. End them with ./run stop"
 }
 
-# start_node ID [--bootstrap]. The node outlives this script and a Ctrl-C of it: it gets a session of its own.
+# start_node ID [--bootstrap]
 start_node() {
   local id=$1 begin; shift
   begin=("$@")
@@ -72,10 +72,9 @@ start_node() {
     begin+=(--tls-authority "$PWD/$certs/authority.crt" --tls-certificate "$PWD/$certs/member$id.crt"
       --tls-key "$PWD/$certs/member$id.key")
   fi
-  setsid nohup "$bin/quorated" --id "$id" --cluster "$(founders)" --data-dir "$PWD/$state/node$id" \
+  start_detached "$state/node$id.log" "$bin/quorated" --id "$id" --cluster "$(founders)" --data-dir "$PWD/$state/node$id" \
     --peer-addr "127.0.0.1:$(peer_port "$id")" --client-addr "127.0.0.1:$(client_port "$id")" \
-    --http-addr "127.0.0.1:$(http_port "$id")" "${begin[@]}" \
-    >>"$state/node$id.log" 2>&1 </dev/null 9>&- &
+    --http-addr "127.0.0.1:$(http_port "$id")" "${begin[@]}"
   echo $! >"$state/node$id.pid"
   await_exec $!
 }

@@ -1,4 +1,4 @@
-# Finds the processes of the local cluster, and the owners of ports. Needs `state` of local_cluster.sh.
+# Starts and finds the processes of the local cluster, and finds the owners of ports. Needs `state` of local_cluster.sh.
 # shellcheck disable=SC2154  # local_cluster.sh defines `state`
 
 command_line() { tr '\0' ' ' 2>/dev/null <"/proc/$1/cmdline"; }
@@ -56,6 +56,18 @@ port_owner() {
     hidden) echo "a process of another user" ;;
     *) echo "pid $pid ($(cat "/proc/$pid/comm" 2>/dev/null || echo gone)) in $(readlink "/proc/$pid/cwd")" ;;
   esac
+}
+
+# start_detached LOG COMMAND...: starts a process that outlives this script, and sets $!. Its own session protects it from Ctrl-C.
+# It inherits no descriptor, because it would hold the caller's locks and pipes for as long as it runs.
+start_detached() {
+  (
+    for descriptor in /proc/self/fd/*; do
+      descriptor=${descriptor##*/}
+      ((descriptor <= 2)) || exec {descriptor}>&-
+    done
+    exec setsid nohup "${@:2}"
+  ) >>"$1" 2>&1 </dev/null &
 }
 
 # node_pid cannot recognize a new process reliably until it has passed through setsid and nohup.

@@ -1,6 +1,7 @@
 """./run cluster, node and stop in checkouts that were renamed, copied or cleaned, and with ports that are taken."""
 
 import contextlib
+import fcntl
 import os
 import re
 import shutil
@@ -38,13 +39,14 @@ class Checkout(unittest.TestCase):
         with open(self.checkout / "tools/scripts/local_cluster.sh", "a", encoding="utf-8") as script:
             print(line, file=script)
 
-    def command(self, words, status=0, checkout=None, **variables):
+    def command(self, words, status=0, checkout=None, pass_fds=(), **variables):
         checkout = checkout or self.checkout
         done = subprocess.run(
             [checkout / "run", *words.split()],
             stdout=subprocess.PIPE,
             stderr=subprocess.STDOUT,
             env={**os.environ, "QUORATE_DEADLINE": "30s", **variables},
+            pass_fds=pass_fds,
             text=True,
             timeout=120,
             check=False,
@@ -118,6 +120,24 @@ class LocalCluster(Checkout):
         self.assertIn(f"pid {node.pid} ", self.command("stop --wipe", 1))
         self.assertIsNone(node.poll())
         self.assertTrue((self.checkout / ".quorate/node1/IDENTITY").exists())
+
+    def test_a_node_holds_no_lock_or_pipe_of_the_caller(self):
+        for words in ("cluster 1", "node 1 start"):
+            reader, writer = os.pipe2(os.O_NONBLOCK)
+            self.addCleanup(os.close, reader)
+            with open(self.home / "lock", "wb") as lock, open(writer, "wb"):
+                fcntl.flock(lock, fcntl.LOCK_EX)
+                # Bash keeps its own descriptors from 10 on, and its script at 255.
+                copies = [fcntl.fcntl(writer, fcntl.F_DUPFD, lowest) for lowest in (10, 255)]
+                self.command(words, pass_fds=[lock.fileno(), writer, *copies])
+                for copy in copies:
+                    os.close(copy)
+            self.assertEqual(os.read(reader, 1), b"")
+            for path in (self.home / "lock", self.checkout / ".quorate/lock"):
+                with open(path, "wb") as lock:
+                    fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
+            self.assertIn("already running", self.command("node 1 start", 1))
+            self.command("stop")
 
     def test_a_reused_pid_is_left_alone(self):
         with subprocess.Popen(["cat"], stdin=subprocess.PIPE, cwd=self.checkout) as other:
