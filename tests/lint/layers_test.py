@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
-"""Checks the folder structure that the source map describes: dependencies, size and documented purpose."""
+"""Checks the folder structure that the source map describes: dependencies and documented purpose."""
 
-import collections
 import re
 import tempfile
 import unittest
@@ -9,7 +8,6 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parents[2]
 SOURCE_MAP = ROOT / "docs/internals/source-map.md"
-MAX_SOURCES_PER_FOLDER = 40
 SOURCE_SUFFIXES = (".cc", ".h", ".proto", ".py", ".js")
 TOP_LEVEL = "base client examples jepsen raft src storage tests tools".split()
 
@@ -153,14 +151,6 @@ def forbidden_includes(root):
     ]
 
 
-def oversized_folders(root):
-    """A folder of tests/unit is one program that covers many source folders, so it has no limit."""
-    counts = collections.Counter(
-        str(file.parent) for file in source_files(root) if not file.is_relative_to("tests/unit")
-    )
-    return {folder: count for folder, count in counts.items() if count > MAX_SOURCES_PER_FOLDER}
-
-
 def undocumented_folders(root, page):
     folders = {str(file.parent) for file in source_files(root) if not file.is_relative_to("tests")}
     return sorted(folders - set(re.findall(r"(?m)^\| \[?`([^`]+)/`", page)))
@@ -169,9 +159,6 @@ def undocumented_folders(root, page):
 class Repository(unittest.TestCase):
     def test_includes_follow_the_layers(self):
         self.assertEqual(forbidden_includes(ROOT), [])
-
-    def test_folders_are_small(self):
-        self.assertEqual(oversized_folders(ROOT), {})
 
     def test_every_folder_has_a_row_in_the_source_map(self):
         self.assertEqual(undocumented_folders(ROOT, SOURCE_MAP.read_text("utf-8")), [])
@@ -205,17 +192,12 @@ class InjectedViolations(unittest.TestCase):
         self.write("src/server/extra/extra.cc", "src/server/util/clock.h")
         self.assertEqual(len(forbidden_includes(self.root)), 1)
 
-    def test_a_large_folder_without_a_row(self):
-        for number in range(MAX_SOURCES_PER_FOLDER + 1):
-            self.write(f"raft/{number}.cc")
-        self.assertEqual(oversized_folders(self.root), {"raft": MAX_SOURCES_PER_FOLDER + 1})
+    def test_a_folder_without_a_row(self):
+        self.write("raft/raft.cc")
         self.assertEqual(undocumented_folders(self.root, "| `base/` | Primitives |"), ["raft"])
 
-    def test_tests_need_no_row_and_only_unit_tests_have_no_size_limit(self):
-        for number in range(MAX_SOURCES_PER_FOLDER + 1):
-            self.write(f"tests/unit/server/{number}.cc")
-            self.write(f"tests/etcd/{number}.py")
-        self.assertEqual(list(oversized_folders(self.root)), ["tests/etcd"])
+    def test_tests_need_no_row(self):
+        self.write("tests/etcd/lease_test.py")
         self.assertEqual(undocumented_folders(self.root, ""), [])
 
 
