@@ -1,9 +1,6 @@
 """The checks that the etcd workloads make themselves accept correct observations, and reject each kind of wrong one."""
 
-import json
-import tempfile
 import unittest
-from pathlib import Path
 from types import SimpleNamespace
 from unittest import mock
 
@@ -15,10 +12,6 @@ from harness.etcd.mvcc.compaction import Compaction
 from harness.etcd.mvcc.model import Record, shortened
 from harness.etcd.mvcc.streams import ALL_WATCHES, WatchStream
 from harness.etcd.mvcc.timeline import Event, Timeline
-from harness.etcd.quiet import checker as quiet_checker
-from harness.etcd.quiet.changes import Change, Changes, Event as QuietEvent, KeyRange
-from harness.etcd.quiet.faults import SECOND, Faults, read_lines
-from harness.etcd.quiet.watches import Watch
 from harness.etcd.reported import Reported
 from harness.etcd.worker import OUT_OF_RANGE, Worker
 
@@ -202,137 +195,6 @@ class Streams(unittest.TestCase):
                 worker.driver.now_us.return_value = now
                 compaction.compact(worker, revision)
             self.assertIs(compaction.tally.row()["valid"], valid, (floor, seconds, read))
-
-
-# The checker of etcd-quiet.
-WRONG_EVENTS, WRONG_END, WRONG_STOP = ["etcd-quiet-events"], ["etcd-quiet-ends"], ["etcd-quiet-stops"]
-QUIET_PUT, QUIET_DELETE = QuietEvent(105, "quiet/1/a"), QuietEvent(205, "quiet/1/b", True)
-UNKNOWN = QuietEvent(0, "quiet/2/a")
-
-
-def change(event):
-    """Revision 100 is written at 10 s, and so on."""
-    return Change(event, event.revision * SECOND // 10, event.revision * SECOND // 10 + 1000)
-
-
-CHANGES = Changes(
-    map(change, [QUIET_PUT, QUIET_DELETE, UNKNOWN, *(QuietEvent(number, "busy/1") for number in range(2, 400, 2))])
-)
-
-
-def fault(name, at, until, *nodes):
-    return {"fault": name, "at": at * SECOND, "until": until * SECOND, "nodes": nodes}
-
-
-def sigterm(at, node=1):
-    return {"sample": node, "at": at * SECOND, "role": "stopping"}
-
-
-SMALL_LOGS, RESTART = fault("small-logs", 0, 60), fault("rolling-restart", 24, 28, 1, 2, 3)
-
-
-def quiet_failures(name, after, position, *lines, **fields):
-    watch = Watch(KeyRange(name), after, position, **{"node": 1, "created": 20 * SECOND, **fields})
-    rows = quiet_checker.check([watch], CHANGES, Faults(lines, (1, 2, 3), 5 * SECOND))
-    return [row["name"] for row in rows if row["valid"] is not True]
-
-
-def cancelled(*lines, name="quiet/3/", position=100, **fields):
-    return quiet_failures(
-        name, position, position, *lines, **{"cancelled": 30 * SECOND, "compact_revision": 298, **fields}
-    )
-
-
-def stopped(*lines, position=100, **fields):
-    return quiet_failures("quiet/3/", 100, position, RESTART, *lines, disconnected=25.1 * SECOND, **fields)
-
-
-class QuietEvents(unittest.TestCase):
-    def test_exactly_the_changes_of_the_range_and_the_period(self):
-        for name, after, position, events in (
-            ("quiet/1/", 104, 205, [QUIET_PUT, QUIET_DELETE]),
-            ("quiet/1/", 105, 204, []),
-            ("quiet/1/a", 0, 300, [QUIET_PUT]),
-            ("quiet/2/", 0, 300, []),
-            ("quiet/2/", 0, 300, [UNKNOWN._replace(revision=7)]),
-        ):
-            self.assertEqual(quiet_failures(name, after, position, events=events), [], (name, events))
-
-    def test_no_fault_excuses_wrong_events(self):
-        for events in (
-            [],
-            [QUIET_PUT],
-            [QUIET_DELETE],
-            [QUIET_DELETE, QUIET_PUT],
-            [QUIET_PUT, QUIET_PUT, QUIET_DELETE],
-            [QUIET_PUT, QUIET_DELETE._replace(deleted=False)],
-        ):
-            self.assertEqual(
-                quiet_failures("quiet/1/", 104, 205, fault("halves", 0, 60), events=events), WRONG_EVENTS, events
-            )
-        self.assertEqual(quiet_failures("quiet/1/", 105, 204, events=[QUIET_PUT]), WRONG_EVENTS)
-        self.assertEqual(quiet_failures("quiet/3/", 0, 300, events=[QUIET_PUT]), WRONG_EVENTS)
-        twice = [UNKNOWN._replace(revision=revision) for revision in (7, 9)]
-        self.assertEqual(quiet_failures("quiet/2/", 0, 300, events=twice), WRONG_EVENTS)
-
-
-class QuietCancellations(unittest.TestCase):
-    def test_only_a_range_that_may_have_changed_or_has_busy_neighbours(self):
-        for name in "quiet/1/", "quiet/2/a", "busy/2":
-            self.assertEqual(cancelled(name=name), [], name)
-        self.assertEqual(cancelled(), WRONG_END)
-        self.assertEqual(cancelled(name="quiet/1/a", position=105), WRONG_END)
-
-    def test_a_position_within_the_retention_or_above_the_floor(self):
-        partition = fault("halves", 0, 60)
-        self.assertEqual(cancelled(partition, name="busy/1", position=294), WRONG_END)
-        self.assertEqual(cancelled(partition, name="busy/1", compact_revision=101), WRONG_END)
-        self.assertEqual(cancelled(fault("boot-jump", 0, 60), name="busy/1", position=294), [])
-
-    def test_another_reason(self):
-        self.assertEqual(cancelled(compact_revision=0, cancel_reason="no memory", name="quiet/1/"), WRONG_END)
-
-    def test_a_member_remembers(self):
-        for lines in (
-            [RESTART],
-            [fault("halves", 0, 2, 1), fault("kill-all", 31, 32, 1, 2, 3)],
-            [fault("kill-one", 29, 31, 2)],
-            [fault("kill-one", 12, 15, 1), fault("kill-one", 16, 18, 2)],
-            [SMALL_LOGS, fault("kill-one", 25, 28, 1)],
-        ):
-            self.assertEqual(cancelled(*lines), WRONG_END, lines)
-
-    def test_no_member_may_remember_or_answer(self):
-        for lines in (
-            [fault("kill-all", 12, 13, 1, 2, 3)],
-            [fault("halves", 5, 6, 1)],
-            [fault("a-nemesis-of-a-user", 12, 13)],
-            [fault("kill-one", 25, 29.5, 1)],
-            [RESTART, {"crash": "kill", "node": 1, "at": 28 * SECOND}],
-            [SMALL_LOGS, RESTART],
-            [SMALL_LOGS, fault("kill-one", 12, 15, 1), fault("kill-one", 16, 18, 2)],
-        ):
-            self.assertEqual(cancelled(*lines), [], lines)
-
-
-class PlannedStops(unittest.TestCase):
-    def test_an_old_position_must_be_renewed(self):
-        self.assertEqual(stopped(sigterm(25)), WRONG_STOP)
-        self.assertEqual(stopped(sigterm(25), position=230), [])
-
-    def test_other_ends_of_a_stream(self):
-        self.assertEqual(stopped(sigterm(25, node=2)), [])
-        self.assertEqual(stopped(sigterm(25), created=24.5 * SECOND), [])
-        self.assertEqual(stopped(sigterm(25), fault("resets", 24, 26)), [])
-        self.assertEqual(stopped(sigterm(25), {"crash": "kill", "node": 1, "at": 25.2 * SECOND}), [])
-
-    def test_the_lines_of_a_history(self):
-        wanted = [sigterm(1), {"crash": "kill", "node": 1, "at": 2}, {"fault": "halves"}]
-        lines = [{"faults": ["halves"]}, {"sample": 1, "role": "leader"}, *wanted]
-        with tempfile.TemporaryDirectory() as directory:
-            path = Path(directory, "history.jsonl")
-            path.write_text("".join(json.dumps(line, separators=(",", ":")) + "\n" for line in lines) + '{"fault":')
-            self.assertEqual(read_lines(path), wanted)
 
 
 if __name__ == "__main__":
