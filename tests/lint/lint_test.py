@@ -83,7 +83,7 @@ class Controls(Project):
             lint.new_files(self.root)
 
     def test_bad_format(self):
-        self.need("clang-format-14")
+        self.need("clang-format-22")
         self.assertEqual(lint.check_format(self.root, [self.write("good.cc", "int a = 1;\n")]), "")
         self.assertIn("bad.cc:1", lint.check_format(self.root, [self.write("bad.cc", "int  a=1;\n")]))
 

@@ -276,7 +276,7 @@ class Dependencies(Machine):
 
     def test_a_failed_installation_of_the_linters_is_an_error(self):
         script = "source ./run help >/dev/null; is_debian_12() { true; }; install_linters"
-        self.assertIn("continuing without clang-format 14", self.shell(script))
+        self.assertIn("continuing without clang-format 22", self.shell(script))
         self.fake("id", "echo 0")
         self.fake("apt-get", "exit 100")
         self.assertIn("cannot install the linters", self.shell(script, 1))

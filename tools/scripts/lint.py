@@ -28,7 +28,7 @@ ESLINT_SETTINGS = ROOT / "tools/scripts/eslint"
 NODE_MODULES = ROOT / "build/eslint/node_modules"  # installed by dependencies.sh
 ESLINT = str(NODE_MODULES / ".bin/eslint")
 VERSIONS = {
-    "clang-format-14": "version 14.",
+    "clang-format-22": "version 22.",
     lint_tidy.CLANG_TIDY: "version 22.",
     "black": "black, 23.1.",
     "flake8": "5.0",
@@ -97,7 +97,7 @@ def is_test(file: Path) -> bool:
 
 def check_format(root: Path, files: list[Path]) -> str:
     files = [file for file in files if is_cpp(file)]
-    return findings(root, "clang-format-14", "--dry-run", "--Werror", *files) if files else ""
+    return findings(root, "clang-format-22", "--dry-run", "--Werror", *files) if files else ""
 
 
 def check_python_format(root: Path, files: list[Path]) -> str:
@@ -142,7 +142,7 @@ def check_code(root: Path, files: list[Path], build: Path = BUILD) -> str:
 
 
 CHECKS: dict[str, Callable[[Path, list[Path]], str]] = {
-    "clang-format-14": check_format,
+    "clang-format-22": check_format,
     "black": check_python_format,
     "flake8": check_python,
     "mypy": check_types,
