@@ -82,9 +82,6 @@ storage::Applied CheckedMachine::Apply(const raft::Entry& entry, Findings& findi
       entry, command, recorder_,
       {sessions_, deadlines_, access_, history_, leases_, global_, features_, limits_.work});
   QUORATE_ASSERT(applied && recorder_.status(), "a map never fails to answer");
-  if (entry.kind == raft::EntryKind::kConfiguration) {
-    feature_version_ = raft::Configuration::Decode(entry.data.view())->feature_version;
-  }
   sessions_.WriteRows(keys_);
   history_.WriteRows(keys_);
   tracker_.OnFinished(entry.index, *applied);
@@ -110,7 +107,7 @@ void CheckedMachine::CheckAllowance(const raft::Entry& entry, const wire::Comman
   const std::uint64_t passed_on =
       budget == 0 ? 0 : std::max(0, sessions_.balances().Get(command.chain()));
   const server::WriteDemand demand =
-      server::DemandOf(command, entry.data.size(), history_.status(), feature_version_);
+      server::DemandOf(command, entry.data.size(), history_.status());
   const std::uint64_t cost = available - passed_on + demand.fixed;
   if (passed_on <= std::min(available, budget) && !ExceedsReservation(applied, cost, limits_) &&
       !HasUnpaidVisits(applied, cost, MayVisit(command, features_))) {

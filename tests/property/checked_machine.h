@@ -54,7 +54,6 @@ class CheckedMachine {
   storage::History history_;
   storage::Leases leases_;
   storage::GlobalState global_;
-  std::uint32_t feature_version_ = 0;
   storage::Features features_;
   storage::ChangeLog changes_{0, 4 << 10};
   storage::ChangeRecorder recorder_{keys_, changes_, history_};

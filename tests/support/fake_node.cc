@@ -150,7 +150,7 @@ void FakeSession::AnswerHello(const wire::Frame& frame) {
   hello.set_node_id(settings.id);
   hello.set_feature_version(settings.feature_version);
   hello.set_cluster_feature_version(settings.cluster_feature_version);
-  hello.set_scan_version(settings.scan_version);
+  hello.set_scan_version(wire::kScanVersion);
   hello.set_answers_pings(true);
   if (settings.confirmation_us != 0) hello.set_confirmation_us(settings.confirmation_us);
   *hello.mutable_leader() = settings.leader;
@@ -254,8 +254,8 @@ Script KeyValueScript(std::uint64_t node) {
       header.set_mod_index(state->index);
       if (command.has_put()) {
         state->values[command.put().key()] = {command.put().value(), state->index};
-      } else if (command.has_transaction()) {
-        for (const wire::Operation& one : command.transaction().then()) {
+      } else if (command.has_range_transaction()) {
+        for (const wire::RangeOperation& one : command.range_transaction().then()) {
           if (one.has_put()) state->values[one.put().key()] = {one.put().value(), state->index};
         }
       } else {

@@ -53,7 +53,6 @@ class FakeNode {
     std::uint32_t cluster_feature_version = 0;
     std::uint64_t confirmation_us = 0;  // not 0: it is reported, and pings go to the script
     std::chrono::milliseconds hello_delay{0};
-    std::uint32_t scan_version = wire::kScanVersion;
   };
 
   FakeNode(Settings settings, Script script);

@@ -175,7 +175,7 @@ TEST(ClientCall, ANumericComparisonKeepsTheErrorOfTheNode) {
   Transaction transaction;
   transaction.When(Compare::Number("n", Relation::kLess, -7)).Then(Change::Get("n"));
   const auto refused = client.Execute(transaction);
-  EXPECT_EQ(seen.transaction().compare(0).number(), -7);
+  EXPECT_EQ(seen.range_transaction().compare(0).number(), -7);
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, ErrorCode::kInvalid);
   EXPECT_EQ(refused.error().error_class, ErrorClass::kFinal);

@@ -335,20 +335,6 @@ TEST(PeerCodec, EveryMessageComesBackAsItWas) {
   }
 }
 
-TEST(PeerCodec, ThePreviousReleaseIsToldThatALeaseWillDo) {
-  raft::Message message;
-  message.body = raft::ReadIndexRequest{77};
-  std::string bytes;
-  PeerCodec().Encode(message, bytes);
-  wire::Frame frame;
-  std::size_t needed = 0;
-  ASSERT_EQ(wire::ParseFrame(bytes, wire::kMaxPeerFrameBytes, frame, needed),
-            wire::FrameStatus::kComplete);
-  peer::RaftMessage header;
-  ASSERT_TRUE(header.ParseFromString(std::string(frame.header)));
-  EXPECT_TRUE(header.read_index_request().lease());
-}
-
 TEST(PeerCodec, PiecesOfSnapshotsComeBackAsTheyWere) {
   const auto pass = [](const SnapshotMessage& message) {
     PeerCodec codec;

@@ -319,9 +319,9 @@ TEST_F(Cli, ATransactionIsSentWholeAndExits4ForElse) {
   const Output then = Run(node.address(), "txn " + Path("t"));
   EXPECT_EQ(then.code, 0) << then.err;
   EXPECT_EQ(then.out, "n\t9\nk\tv\\n\n");
-  EXPECT_EQ(canned.command.transaction().compare_size(), 1);
-  EXPECT_EQ(canned.command.transaction().then_size(), 2);
-  EXPECT_EQ(canned.command.transaction().otherwise_size(), 2);
+  EXPECT_EQ(canned.command.range_transaction().compare_size(), 1);
+  EXPECT_EQ(canned.command.range_transaction().then_size(), 2);
+  EXPECT_EQ(canned.command.range_transaction().otherwise_size(), 2);
   canned.result.set_succeeded(false);
   canned.result.clear_results();
   *canned.result.add_results() = got;

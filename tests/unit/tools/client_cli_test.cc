@@ -224,7 +224,7 @@ TEST_F(Cli, AnImportThatStopsSaysWhereToGoOn) {
       {}, [store = KeyValueScript(1)](FakeSession& session, const FakeRequest& request) {
         const wire::Command command = request.command();
         bool has_b = command.put().key() == "b";
-        for (const auto& one : command.transaction().then()) has_b |= one.put().key() == "b";
+        for (const auto& one : command.range_transaction().then()) has_b |= one.put().key() == "b";
         if (has_b) return session.Refuse(request, wire::UNSUPPORTED);
         store(session, request);
       });

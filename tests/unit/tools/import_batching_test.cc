@@ -53,7 +53,7 @@ class HeldImport {
     const wire::Command command = request.command();
     Keys keys;
     if (command.has_put()) keys.push_back(command.put().key());
-    for (const auto& one : command.transaction().then()) keys.push_back(one.put().key());
+    for (const auto& one : command.range_transaction().then()) keys.push_back(one.put().key());
     if (reject_ && reject_(keys, session, request)) return;
     const std::lock_guard lock(mutex_);
     sizes_.push_back(keys.size());

@@ -19,17 +19,19 @@ using testing::KeyValueScript;
 
 static_assert(kMinNodeFeatureVersion == raft::kMinFeatureVersion);
 
+constexpr std::uint32_t kTooOld = kMinNodeFeatureVersion - 1;
+
 void ExpectTooOld(const Error& error, const FakeNode& node) {
   EXPECT_EQ(error.code, ErrorCode::kUnsupported) << error.detail;
   EXPECT_EQ(error.cause, ErrorCause::kFeatureVersion);
-  const std::string advice = node.address() + " runs a release before 0.21.0: upgrade the node";
+  const std::string advice = node.address() + " runs a release before 0.22.0: upgrade the node";
   EXPECT_NE(error.detail.find(advice), std::string::npos) << error.detail;
 }
 
 TEST(NodeRelease, AnOlderNodeReceivesNoRequest) {
-  // These are the handshakes of 0.20.0, of 0.19.0 and of the first releases.
-  for (const auto& [features, scans] : {std::pair(22U, 1U), {21U, 1U}, {0U, 0U}}) {
-    const FakeNode node({.feature_version = features, .scan_version = scans}, KeyValueScript(1));
+  // These are the handshakes of 0.21.0, of 0.19.0 and of the first releases.
+  for (const std::uint32_t features : {22U, 21U, 0U}) {
+    const FakeNode node({.feature_version = features}, KeyValueScript(1));
     Client client(At({node.address()}));
     const Error error = client.Put("k", "v").error();
     ExpectTooOld(error, node);
@@ -42,14 +44,14 @@ TEST(NodeRelease, AnOlderNodeReceivesNoRequest) {
 
 // A program that was linked with the node's own release may have used the key.
 TEST(NodeRelease, TheRejectionSaysNothingAboutEarlierCallsWithTheKey) {
-  const FakeNode node({.scan_version = 1}, KeyValueScript(1));
+  const FakeNode node({.feature_version = kTooOld}, KeyValueScript(1));
   const Error error = Client(At({node.address()})).Put("k", "v", {.idempotency_key = "a"}).error();
   ExpectTooOld(error, node);
   EXPECT_TRUE(error.earlier_call_unknown);
 }
 
 TEST(NodeRelease, TheOtherNodesAreTried) {
-  const FakeNode old({.id = 1, .scan_version = 1}, KeyValueScript(1));
+  const FakeNode old({.id = 1, .feature_version = kTooOld}, KeyValueScript(1));
   const FakeNode current({.id = 2}, KeyValueScript(2));
   for (int i = 0; i < 8; ++i) {  // the first node is chosen at random
     Client client(At({old.address(), current.address()}));
@@ -61,9 +63,8 @@ TEST(NodeRelease, TheOtherNodesAreTried) {
 
 TEST(NodeRelease, TheClustersVersionAndALaterReleaseAreAccepted) {
   for (const std::uint32_t cluster : {0U, 1U, 14U, 21U, 99U}) {
-    const FakeNode node(
-        {.feature_version = 99, .cluster_feature_version = cluster, .scan_version = 99},
-        KeyValueScript(1));
+    const FakeNode node({.feature_version = 99, .cluster_feature_version = cluster},
+                        KeyValueScript(1));
     EXPECT_TRUE(Client(At({node.address()})).Put("k", "v", {.idempotency_key = "a"})) << cluster;
   }
 }

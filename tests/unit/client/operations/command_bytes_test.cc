@@ -10,6 +10,7 @@
 #include <string>
 #include <utility>
 
+#include "client/call/plain_transaction.h"
 #include "quorate/client.h"
 #include "tests/support/client_test_util.h"
 
@@ -30,9 +31,12 @@ class CommandBytes : public ::testing::Test {
     const std::lock_guard lock(mutex_);
     return boost::algorithm::hex_lower(std::exchange(command_, {}));
   }
-  std::string Comparing(const Compare& compare) {
-    return Sent(client_.Execute({.when = {compare}}, Keyed()));
+  // Executes the transaction, and returns its command in the plain form, whose hash it carries.
+  std::string PlainFormOf(const Transaction& transaction) {
+    const std::string sent = boost::algorithm::unhex(Sent(client_.Execute(transaction, Keyed())));
+    return boost::algorithm::hex_lower(internal::ToPlainCommand(sent).value_or(""));
   }
+  std::string Comparing(const Compare& compare) { return PlainFormOf({.when = {compare}}); }
 
  private:
   void Record(FakeSession& session, const FakeRequest& request) {
@@ -81,7 +85,7 @@ TEST_F(CommandBytes, OfATransaction) {
       .then = {Change::Put("a", "v").Ttl(1s), Change::Put("b", "v").Lease(7), Change::Delete("c")},
       .otherwise = {Change::Increment("a", 2), Change::Append("b", "v"), Change::Get("c"),
                     Change::Touch("d", 1s)}};
-  EXPECT_EQ(Sent(client_.Execute(transaction, Keyed())),
+  EXPECT_EQ(PlainFormOf(transaction),
             "325e0a050a016118000a080a016210012201760a070a016310022803120c0a0a0a016112017628c0"
             "843d120a0a080a01621201763007120512030a01631a071a050a016110041a0822060a0162120176"
             "1a032a01631a0932070a016410c0843d8a020c0a016911c71be31ecec81742");

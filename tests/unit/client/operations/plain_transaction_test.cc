@@ -1,4 +1,4 @@
-// Which form of a transaction the client sends, and what must not depend on that form.
+// The plain form of a transaction, which remains in fingerprints and in stored results.
 #include "client/call/plain_transaction.h"
 
 #include <gtest/gtest.h>
@@ -8,13 +8,11 @@
 #include <future>
 #include <mutex>
 #include <string>
-#include <utility>
 #include <vector>
 
 #include "client/proto/limits.h"
 #include "client/tool_calls.h"
 #include "quorate/client.h"
-#include "storage/state/commands/feature_gate.h"
 #include "tests/support/client_test_util.h"
 
 namespace quorate::internal::plain_transaction_test {
@@ -24,25 +22,13 @@ using namespace std::chrono_literals;  // NOLINT(google-build-using-namespace)
 using testing::FakeRequest;
 using testing::FakeSession;
 
-static_assert(kRewritesFeatureVersion == storage::FeatureGate<storage::feature::kOneTransaction>());
-
-constexpr std::uint32_t kNew = kRewritesFeatureVersion;
-constexpr std::uint32_t kOld = kNew - 1;
-
 // A client and its only node, which records each command and answers it with `result`.
 class Recorder {
  public:
-  explicit Recorder(std::uint32_t version, const wire::WriteResult& result = {})
+  explicit Recorder(const wire::WriteResult& result = {})
       : result_(result.SerializeAsString()),
-        node_({.cluster_feature_version = version},
-              [this](auto& session, auto& request) { Answer(session, request); }) {}
+        node_({}, [this](auto& session, auto& request) { Answer(session, request); }) {}
 
-  // The node announces this version before its next answer, which is a rejection if `rejects`.
-  void Announce(std::uint32_t version, bool rejects) {
-    const std::lock_guard lock(mutex_);
-    announced_ = version;
-    rejects_ = rejects;
-  }
   std::vector<wire::Command> commands() {
     const std::lock_guard lock(mutex_);
     return commands_;
@@ -58,17 +44,6 @@ class Recorder {
   void Answer(FakeSession& session, const FakeRequest& request) {
     const std::lock_guard lock(mutex_);
     commands_.push_back(request.command());
-    if (announced_ != 0) {
-      wire::HelloReply notice;
-      notice.set_cluster_id(testing::FakeNode::Settings().cluster_id);
-      notice.set_node_id(1);
-      notice.set_cluster_feature_version(std::exchange(announced_, 0));
-      std::string frame;
-      wire::AppendFrame(frame, wire::FrameType::kHello, wire::kFlagReply, 0, notice,
-                        std::string_view());
-      session.Raw(std::move(frame));
-    }
-    if (std::exchange(rejects_, false)) return session.Refuse(request, wire::NO_LEADER);
     wire::ReplyHeader header = testing::Success(1, 9);
     header.set_mod_index(9);
     session.Reply(request, header, result_);
@@ -77,8 +52,6 @@ class Recorder {
   const std::string result_;
   std::mutex mutex_;
   std::vector<wire::Command> commands_;
-  std::uint32_t announced_ = 0;
-  bool rejects_ = false;
   testing::FakeNode node_;
 
  public:
@@ -110,49 +83,45 @@ Transaction PutOf(std::size_t bytes) {
   return {.then = {Change::Put("k", std::string(bytes, 'v'))}};
 }
 
-TEST(PlainTransaction, IsSentOnlyToAnOlderCluster) {
-  for (const std::uint32_t version : {0U, kOld, kNew}) {
-    Recorder to(version);
-    const auto parsed = EveryPart<ParsedTransaction>();
-    EXPECT_EQ(to.Sent(to.client.Execute(EveryPart<Transaction>())).has_transaction(),
-              version < kNew);
-    EXPECT_EQ(to.Sent(ToolCalls::Execute(to.client, parsed, {})).has_transaction(), version < kNew);
-    EXPECT_TRUE(to.Sent(to.client.ExecuteRange(parsed)).has_range_transaction());
-    EXPECT_TRUE(to.Sent(ToolCalls::Execute(to.client, {parsed, true}, {})).has_range_transaction());
-  }
+bool HasPlainForm(const wire::Command& command) {
+  return ToPlainCommand(command.SerializeAsString()).has_value();
 }
 
-TEST(PlainTransaction, CarriesTheBlindPutsOfAnOlderCluster) {
-  for (const std::uint32_t version : {kOld, kNew}) {
-    Recorder to(version);
-    std::promise<Result<WriteReply>> done;
-    ToolCalls::AsyncPutBlindly(to.client, {Change::Put("a", "1"), Change::Put("b", "2").Ttl(1s)},
-                               {}, [&](const Result<WriteReply>& reply) { done.set_value(reply); });
-    const wire::Command sent = to.Sent(done.get_future().get());
-    EXPECT_EQ(sent.range_transaction().blind(), version == kNew);
-    EXPECT_EQ(version == kNew ? sent.range_transaction().then(1).put().ttl_us()
-                              : sent.transaction().then(1).put().ttl_us(),
-              1'000'000U);
-  }
+TEST(PlainTransaction, IsNeverSent) {
+  Recorder to;
+  const auto parsed = EveryPart<ParsedTransaction>();
+  EXPECT_TRUE(to.Sent(to.client.Execute(EveryPart<Transaction>())).has_range_transaction());
+  EXPECT_TRUE(to.Sent(ToolCalls::Execute(to.client, parsed, {})).has_range_transaction());
+  EXPECT_TRUE(to.Sent(to.client.ExecuteRange(parsed)).has_range_transaction());
+  EXPECT_TRUE(to.Sent(ToolCalls::Execute(to.client, {parsed, true}, {})).has_range_transaction());
 }
 
-TEST(PlainTransaction, IsNotSentBeyondItsLimits) {
-  Recorder to(kOld);
+TEST(PlainTransaction, IsNotNeededForBlindPuts) {
+  Recorder to;
+  std::promise<Result<WriteReply>> done;
+  ToolCalls::AsyncPutBlindly(to.client, {Change::Put("a", "1"), Change::Put("b", "2").Ttl(1s)}, {},
+                             [&](const Result<WriteReply>& reply) { done.set_value(reply); });
+  const wire::Command sent = to.Sent(done.get_future().get());
+  EXPECT_TRUE(sent.range_transaction().blind());
+  EXPECT_EQ(sent.range_transaction().then(1).put().ttl_us(), 1'000'000U);
+}
+
+TEST(PlainTransaction, DoesNotExistBeyondItsLimits) {
+  Recorder to;
   const auto gets = [](std::size_t count) {
     return Transaction{.then = std::vector(count, Change::Get("k"))};
   };
-  EXPECT_TRUE(to.Sent(to.client.Execute(gets(128))).has_transaction());
-  EXPECT_TRUE(to.Sent(to.client.Execute(gets(129))).has_range_transaction());
-  EXPECT_TRUE(to.Sent(to.client.Execute(gets(4096))).has_range_transaction());
+  EXPECT_TRUE(HasPlainForm(to.Sent(to.client.Execute(gets(128)))));
+  EXPECT_FALSE(HasPlainForm(to.Sent(to.client.Execute(gets(129)))));
+  EXPECT_FALSE(HasPlainForm(to.Sent(to.client.Execute(gets(4096)))));
   EXPECT_EQ(to.client.Execute(gets(4097)).error().want, 4096U);
 
   constexpr std::size_t kLargest = wire::kMaxTransactionBytes - 19;
   const wire::Command largest = to.Sent(to.client.Execute(PutOf(kLargest)));
-  EXPECT_TRUE(largest.has_transaction());
-  EXPECT_EQ(largest.ByteSizeLong(), wire::kMaxTransactionBytes);
-  EXPECT_TRUE(to.Sent(to.client.Execute(PutOf(kLargest + 1))).has_range_transaction());
-  EXPECT_TRUE(to.Sent(to.client.Execute(PutOf(kLargest), Keyed())).has_range_transaction());
-  EXPECT_TRUE(to.Sent(to.client.Execute(PutOf(1'500'000))).has_range_transaction());
+  EXPECT_EQ(ToPlainCommand(largest.SerializeAsString()).value_or("").size(),
+            wire::kMaxTransactionBytes);
+  EXPECT_FALSE(HasPlainForm(to.Sent(to.client.Execute(PutOf(kLargest + 1)))));
+  EXPECT_FALSE(HasPlainForm(to.Sent(to.client.Execute(PutOf(1'500'000)))));
   EXPECT_EQ(to.client.Execute(PutOf(1'600'000)).error().want, wire::kMaxRangeTransactionBytes);
 }
 
@@ -181,9 +150,9 @@ TEST(PlainTransaction, NeverDropsARangeOrAnOption) {
       RangeCompare::Lease("k", Relation::kEqual, 1),
       RangeCompare::Count("k", Relation::kEqual, 1),
       RangeCompare::UnchangedSince("k", 1)};
-  Recorder to(kOld);
+  Recorder to;
   const auto keeps_its_form = [&](const RangeTransaction& transaction) {
-    return to.Sent(ToolCalls::Execute(to.client, {transaction}, {})).has_range_transaction();
+    return !HasPlainForm(to.Sent(ToolCalls::Execute(to.client, {transaction}, {})));
   };
   for (const RangeOperation& one : operations) {
     EXPECT_TRUE(keeps_its_form({.then = {one}}) && keeps_its_form({.otherwise = {one}}));
@@ -192,7 +161,7 @@ TEST(PlainTransaction, NeverDropsARangeOrAnOption) {
 }
 
 TEST(PlainTransaction, FieldsThatAChangeDoesNotUseAreIgnored) {
-  Recorder to(kNew);
+  Recorder to;
   const wire::Command sent = to.Sent(
       to.client.Execute({.then = {{.kind = Change::Kind::kIncrement, .key = "k", .value = "v"},
                                   {.kind = Change::Kind::kPut, .key = "k", .by = 1}}}));
@@ -200,39 +169,20 @@ TEST(PlainTransaction, FieldsThatAChangeDoesNotUseAreIgnored) {
   EXPECT_EQ(sent.range_transaction().then(1).put().by(), 0);
 }
 
-TEST(PlainTransaction, ARetryFollowsTheVersionInBothDirections) {
-  for (const auto& [first, second] : {std::pair(kOld, kNew), std::pair(kNew, kOld)}) {
-    Recorder to(first);
-    const Session session = to.client.OpenSession({.ttl = 1h}).value();
-    to.Announce(second, /*rejects=*/true);
-    ASSERT_TRUE(to.client.Execute(EveryPart<Transaction>(), Keyed().Session(session)));
-    const std::vector<wire::Command> sent = to.commands();
-    ASSERT_EQ(sent.size(), 3U);
-    EXPECT_EQ(sent[1].has_transaction(), first == kOld);
-    EXPECT_EQ(sent[2].has_transaction(), second == kOld);
-    for (const wire::Command& attempt : {sent[1], sent[2]}) {
-      EXPECT_EQ(attempt.session().seq(), 1U);
-      EXPECT_EQ(attempt.idempotency().fingerprint(), sent[1].idempotency().fingerprint());
-    }
-  }
-}
-
 TEST(PlainTransaction, TheFingerprintIsThatOfRelease021) {
   constexpr std::uint64_t kOfPlainForm = 0x4217c8ce1ee31bc7;
-  for (const std::uint32_t version : {kOld, kNew}) {
-    Recorder to(version);
-    const auto of = [&](const auto& reply) { return to.Sent(reply).idempotency().fingerprint(); };
-    const auto parsed = EveryPart<ParsedTransaction>();
-    EXPECT_EQ(of(to.client.Execute(EveryPart<Transaction>(), Keyed())), kOfPlainForm);
-    EXPECT_EQ(of(ToolCalls::Execute(to.client, parsed, Keyed())), kOfPlainForm);
-    // CommandBytes.OfARangeTransaction pins the fingerprint of ExecuteRange().
-    const std::uint64_t of_range_form = of(to.client.ExecuteRange(parsed, Keyed()));
-    EXPECT_NE(of_range_form, kOfPlainForm);
-    EXPECT_EQ(of(ToolCalls::Execute(to.client, {parsed, true}, Keyed())), of_range_form);
-    const RangeTransaction large{.then = {Change::Put("k", std::string((1 << 20) + 1, 'v'))}};
-    EXPECT_EQ(of(ToolCalls::Execute(to.client, {large}, Keyed())),
-              of(to.client.ExecuteRange(large, Keyed())));
-  }
+  Recorder to;
+  const auto of = [&](const auto& reply) { return to.Sent(reply).idempotency().fingerprint(); };
+  const auto parsed = EveryPart<ParsedTransaction>();
+  EXPECT_EQ(of(to.client.Execute(EveryPart<Transaction>(), Keyed())), kOfPlainForm);
+  EXPECT_EQ(of(ToolCalls::Execute(to.client, parsed, Keyed())), kOfPlainForm);
+  // CommandBytes.OfARangeTransaction pins the fingerprint of ExecuteRange().
+  const std::uint64_t of_range_form = of(to.client.ExecuteRange(parsed, Keyed()));
+  EXPECT_NE(of_range_form, kOfPlainForm);
+  EXPECT_EQ(of(ToolCalls::Execute(to.client, {parsed, true}, Keyed())), of_range_form);
+  const RangeTransaction large{.then = {Change::Put("k", std::string((1 << 20) + 1, 'v'))}};
+  EXPECT_EQ(of(ToolCalls::Execute(to.client, {large}, Keyed())),
+            of(to.client.ExecuteRange(large, Keyed())));
 }
 
 // The result of the `otherwise` branch of EveryPart().
@@ -254,29 +204,27 @@ wire::WriteResult StoredResult(bool is_plain) {
   return result;
 }
 
-TEST(PlainTransaction, AResultOfEitherFormAnswersARequestOfEither) {
-  for (const std::uint32_t version : {kOld, kNew}) {
-    for (const bool is_plain : {true, false}) {
-      Recorder to(version, StoredResult(is_plain));
-      const TransactionReply reply = to.client.Execute(EveryPart<Transaction>()).value();
-      EXPECT_FALSE(reply.succeeded);
-      std::string text;
-      for (const ChangeResult& one : reply.results) {
-        text += (one.found ? "+" : "-") + one.value + "@" + std::to_string(one.revision) + " ";
-      }
-      EXPECT_EQ(text, "+0@0 -@0 +v@3 -@0 ");
-
-      const auto parsed = ToolCalls::Execute(to.client, EveryPart<ParsedTransaction>(), {}).value();
-      text.clear();
-      for (const RangeResult& one : parsed.results) {
-        text += std::to_string(one.count);
-        for (const Item& item : one.items) {
-          text += item.key + "=" + item.value + "@" + std::to_string(item.revision);
-        }
-        text += " ";
-      }
-      EXPECT_EQ(text, "1 0 1c=v@3 0 ");
+TEST(PlainTransaction, AStoredResultMayHaveEitherForm) {
+  for (const bool is_plain : {true, false}) {
+    Recorder to(StoredResult(is_plain));
+    const TransactionReply reply = to.client.Execute(EveryPart<Transaction>()).value();
+    EXPECT_FALSE(reply.succeeded);
+    std::string text;
+    for (const ChangeResult& one : reply.results) {
+      text += (one.found ? "+" : "-") + one.value + "@" + std::to_string(one.revision) + " ";
     }
+    EXPECT_EQ(text, "+0@0 -@0 +v@3 -@0 ");
+
+    const auto parsed = ToolCalls::Execute(to.client, EveryPart<ParsedTransaction>(), {}).value();
+    text.clear();
+    for (const RangeResult& one : parsed.results) {
+      text += std::to_string(one.count);
+      for (const Item& item : one.items) {
+        text += item.key + "=" + item.value + "@" + std::to_string(item.revision);
+      }
+      text += " ";
+    }
+    EXPECT_EQ(text, "1 0 1c=v@3 0 ");
   }
 }
 

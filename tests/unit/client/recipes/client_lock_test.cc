@@ -43,7 +43,7 @@ class Locks {
         return session.Reply(request, header);
       }
       const wire::Command command = request.command();
-      if (request.type == wire::FrameType::kWatch || command.has_transaction() ||
+      if (request.type == wire::FrameType::kWatch || command.has_range_transaction() ||
           command.has_opening()) {
         return session.Refuse(request, wire::DENIED);
       }

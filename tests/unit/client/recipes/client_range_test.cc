@@ -132,7 +132,7 @@ TEST(ClientRange, DeleteAllTakesStepsOnlyIfTheyMaySucceed) {
         });
     Client client(At({node.address()}));
     const auto gone = client.DeleteAll(Range::All(), {.timeout = std::chrono::seconds(2)});
-    EXPECT_EQ(gone.has_value(), code == wire::OVERLOADED || code == wire::UNSUPPORTED) << code;
+    EXPECT_EQ(gone.has_value(), code == wire::OVERLOADED) << code;
   }
 }
 

@@ -131,14 +131,5 @@ TEST_F(KeyedTransact, AKeyOfAnotherWriteOrOfTooManyBytesIsRejected) {
   EXPECT_EQ(Counter(), "5");
 }
 
-TEST(KeyedTransactUnderAHold, IsRejectedBeforeItsFunctionRuns) {
-  Cluster cluster({.flags = {"--hold-feature-version", "22"}});
-  const auto put = [](Txn& txn) { txn.Put("k", "v"); };
-  const Error error = cluster.client().Transact(put, {.idempotency_key = "once"}).error();
-  EXPECT_EQ(error.cause, ErrorCause::kFeatureVersion);
-  EXPECT_FALSE(error.maybe_applied());
-  EXPECT_TRUE(cluster.client().Transact(put));
-}
-
 }  // namespace
 }  // namespace quorate::keyed_transact_test

@@ -49,12 +49,6 @@ TEST(PeerAdmission, ConfirmsOnlyTheProcessThatAnswersOrWasAdmitted) {
   EXPECT_FALSE(restarted.IsConfirmed(HelloOfNode2(kCopy), seen));
 }
 
-TEST(PeerAdmission, ASenderCannotOptOutOfTheConfirmation) {
-  peer::PeerHello hello = HelloOfNode2(kCopy);
-  hello.clear_confirmable();
-  EXPECT_FALSE(PeerAdmission(1, {1, 1}, {}).IsConfirmed(hello, {}));
-}
-
 TEST(PeerAdmission, OnlyANodeThatMayHaveMissedAChangeDoubtsItsAddresses) {
   const raft::Configuration members = Established(5, 6);
   KnownMembers known{members, members};

@@ -138,14 +138,6 @@ TEST(PeerHandshake, TheDiallingNodeRejectsAReleaseBelowTheMinimumToo) {
   EXPECT_TRUE(ValidateRelease(2, kMin, {members, members}));
 }
 
-TEST(PeerHandshake, ThePreviousReleaseFindsTheCapabilitiesThatItReads) {
-  const raft::Configuration members = Members(kUuid, true);
-  const peer::PeerHello hello = MakeHello({}, {members, members});
-  EXPECT_TRUE(hello.confirmable());
-  EXPECT_TRUE(hello.accepts_gateways());
-  EXPECT_TRUE(MakeHelloReply({}, {members, members}).accepts_gateways());
-}
-
 TEST(PeerHandshake, OnlyTheRetiredAreRefusedByAnEstablishedCluster) {
   raft::Configuration members = Members(kOther, true);
   EXPECT_EQ(Answer(members, /*settled=*/true), peer::NONE);

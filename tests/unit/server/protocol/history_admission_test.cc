@@ -8,7 +8,6 @@
 #include "src/server/protocol/command_traits.h"
 #include "src/server/protocol/command_validation.h"
 #include "src/server/protocol/database_growth.h"
-#include "src/server/protocol/required_feature.h"
 #include "src/server/protocol/write_errors.h"
 
 namespace quorate::server::history_admission_test {
@@ -55,28 +54,25 @@ TEST(HistoryAdmission, ChecksTheLimitsOfSettingsAndLeases) {
   EXPECT_EQ(CodeOf(command), wire::INVALID);
 }
 
-TEST(HistoryAdmission, BlindPutsNeedFeatureVersion23) {
+TEST(HistoryAdmission, AKeyMayBePutTwiceAndBlindly) {
   wire::Command command;
   wire::RangeTransaction& transaction = *command.mutable_range_transaction();
   for (int i = 0; i < 2; ++i) transaction.add_then()->mutable_put()->set_key("k");
   EXPECT_EQ(CodeOf(command), wire::OK);
-  EXPECT_EQ(RequiredFeatureOf(command).version, 0);
   transaction.set_blind(true);
   EXPECT_EQ(CodeOf(command), wire::OK);
-  EXPECT_EQ(RequiredFeatureOf(command).version, 23);
 }
 
-TEST(HistoryAdmission, ALimitOnDeletedBytesNeedsFeatureVersion23AndAWholeTransaction) {
+TEST(HistoryAdmission, ALimitOnDeletedBytesNeedsAWholeTransaction) {
   wire::Command command;
   wire::RangeTransaction& transaction = *command.mutable_range_transaction();
   transaction.set_max_deleted_bytes(1);
   EXPECT_EQ(CodeOf(command), wire::OK);
-  EXPECT_EQ(RequiredFeatureOf(command).version, 23);
   transaction.add_then()->mutable_transaction()->set_max_deleted_bytes(1);
   EXPECT_EQ(CodeOf(command), wire::INVALID);
 }
 
-TEST(HistoryAdmission, ACommitOnlyKeyNeedsFeatureVersion23AndOneBranch) {
+TEST(HistoryAdmission, ACommitOnlyKeyNeedsOneBranch) {
   wire::Command command;
   command.mutable_idempotency()->set_key("once");
   command.mutable_idempotency()->set_commit_only(true);
@@ -84,7 +80,6 @@ TEST(HistoryAdmission, ACommitOnlyKeyNeedsFeatureVersion23AndOneBranch) {
   EXPECT_EQ(CodeOf(command), wire::INVALID);
   command.mutable_range_transaction();
   EXPECT_EQ(CodeOf(command), wire::OK);
-  EXPECT_EQ(RequiredFeatureOf(command).version, 23);
   command.mutable_range_transaction()->add_otherwise()->mutable_put()->set_key("k");
   EXPECT_EQ(CodeOf(command), wire::INVALID);
 }

@@ -8,16 +8,12 @@
 #include "client/proto/limits.h"
 #include "client/proto/wire.pb.h"
 #include "storage/state/allowance/allowance.h"
-#include "storage/state/commands/features.h"
 
 namespace quorate::server::write_demand_test {
 namespace {
 
-constexpr std::uint32_t kVersion = storage::feature::kOneTransaction;
-
-std::uint64_t CostOf(const wire::Command& command, const storage::HistoryStatus& history = {},
-                     std::uint32_t version = kVersion) {
-  const WriteDemand demand = DemandOf(command, /*encoded_bytes=*/0, history, version);
+std::uint64_t CostOf(const wire::Command& command, const storage::HistoryStatus& history = {}) {
+  const WriteDemand demand = DemandOf(command, /*encoded_bytes=*/0, history);
   return demand.fixed + demand.allowance;
 }
 
@@ -30,7 +26,6 @@ TEST(WriteDemandTest, APutWithoutHistoryAddsOnlyAVisitUnlessItIsBlind) {
   }
   EXPECT_EQ(CostOf(ranges), CostOf(plain) + storage::kRowPrice * wire::kMaxTransactionParts);
   EXPECT_LE(CostOf(ranges, {.enabled = true}), CostOf(plain, {.enabled = true}));
-  EXPECT_GT(CostOf(ranges, {}, kVersion - 1), storage::kRecordPrice * wire::kMaxTransactionParts);
   ranges.mutable_range_transaction()->set_blind(true);
   EXPECT_EQ(CostOf(ranges), CostOf(plain));
 }
