@@ -15,7 +15,6 @@ from harness.all_features import history_checkers, role_changes
 from harness.all_features.messages import Json, LOCKS
 from harness.all_features.model import Model
 from harness.differences import Comparison
-from harness.feature_rise import Rise
 
 LISTED = 3  # violations in a row's detail
 LONGEST = 500  # characters of each
@@ -47,7 +46,7 @@ def check(entries: list[Json]) -> list[Json]:
         [entry for entry in kinds[kind] if entry["index"] <= horizon] for kind in ("read", "watch", "versions", "lease")
     )
     past, durable = [read for read in reads if "as_of" in read], [page for page in pages if "previous" in page]
-    model, sessions = Model(Rise.of_journal(entries)), Sessions(kinds["write"])
+    model, sessions = Model(), Sessions(kinds["write"])
     history = itertools.chain(
         history_checkers.past_reads(past, model),
         history_checkers.versions(versions, model),
@@ -67,7 +66,7 @@ def check(entries: list[Json]) -> list[Json]:
             itertools.chain(
                 _answers(writes, model),
                 _conditional_changes(writes),
-                role_changes.violations(writes, model.rise),
+                role_changes.violations(writes),
                 _rejections(kinds["rejected"]),
             ),
             len(writes),
@@ -162,7 +161,7 @@ def _answers(writes: list[Json], model: Model) -> Iterator[str]:
             continue
         original = executed.setdefault(name, write)
         if original is write and not history_checkers.is_unpredictable(write, model):
-            expected[name] = model.apply(command, index, write["invoked"], answer["code"])
+            expected[name] = model.apply(command, index, write["invoked"])
         if (original["index"], _without_found(original["answer"])) != (index, _without_found(answer)):
             yield f"{name} has two answers, at {original['index']} and {index}"
         elif difference := REPLIES.describe("answer", expected.get(name), answer):
@@ -242,7 +241,6 @@ def _states(reads: list[Json], model: Model) -> Iterator[str]:
 
 
 def _watches(pages: list[Json], model: Model) -> Iterator[str]:
-    optional = collections.Counter(model.optional_changes)
     for page in pages:
         where = f"the watch on node {page['node']} from index {page['after']} to {page['index']}"
         delivered = [(index, key, value) for index, key, value in page["changes"]]
@@ -259,7 +257,7 @@ def _watches(pages: list[Json], model: Model) -> Iterator[str]:
         )
         yield from (f"{where} missed {json.dumps(change)}" for change in expected - collections.Counter(delivered))
         expired = set()
-        for index, key, value in (collections.Counter(delivered) - expected - optional).elements():
+        for index, key, value in (collections.Counter(delivered) - expected).elements():
             record = model.get(key, index)
             if value is None and record and record.may_be_gone(page["returned"]) and (key, record) not in expired:
                 expired.add((key, record))

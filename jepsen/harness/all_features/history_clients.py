@@ -9,7 +9,6 @@ from harness.all_features import messages
 from harness.all_features.caller import Caller, DEADLINE_MS
 from harness.all_features.clients import DATA_KEYS, EXPIRING_KEYS, LEVELS, NUMBER_KEYS, UNVERSIONED_KEYS, Writer
 from harness.all_features.messages import EXPIRING, HISTORY, HISTORY_END, Json, LONG_TTL_US, RETENTION_US
-from harness.feature_rise import Rise
 
 SHARED_LEASES = (1, 2**63, 2**64 - 1)
 SHORT_LEASE_US = 1_000_000
@@ -50,10 +49,6 @@ class Historian(Writer):
 
 class RangeWriter(Writer):
     """Range transactions, and leases that outlast the run, on the keys of the other writers."""
-
-    def __init__(self, caller: Caller, rise: Rise) -> None:
-        super().__init__(caller)
-        self._rise = rise
 
     def step(self) -> None:
         chance, lease = self.chance, self.chance.choice(SHARED_LEASES)
@@ -112,10 +107,10 @@ class RangeWriter(Writer):
         )
 
     def _spans(self) -> Iterator[list[str]]:
-        """The keys for each put or delete. The previous feature version lets only updates write a key twice."""
+        """The keys for each put or delete. Half of the transactions write keys repeatedly."""
         spans = [DATA_KEYS[at : at + 3] for at in range(self.chance.randrange(3), len(DATA_KEYS), 3)]
         self.chance.shuffle(spans)
-        if self._rise.is_new(self.caller.journal.acknowledged) and self.chance.random() < 0.5:
+        if self.chance.random() < 0.5:
             return itertools.repeat(spans[0])
         return iter(spans)
 

@@ -10,7 +10,6 @@ from harness.all_features.messages import Json, UPDATES, expand
 from harness.all_features.range_model import RELATIONS
 from harness.all_features.state import HistorySetting, Lifetime, Record, Rejected, Staged, State
 from harness.differences import OneOf
-from harness.feature_rise import Rise
 
 GENERATED_LEASES = 2**62
 
@@ -18,20 +17,17 @@ GENERATED_LEASES = 2**62
 class Model(State):
     """A multi-version key-value store. Commands must be applied in log order."""
 
-    def __init__(self, rise: Rise) -> None:
+    def __init__(self) -> None:
         super().__init__()
-        self.rise = rise
         self._sent: list[tuple[int, int]] = [(0, 0)]  # an index, and a time before which its entry did not exist
 
-    def apply(self, command: Json, index: int, invoked: int, code: str) -> Json:
-        """Returns the expected answer, in which None stands for anything. `code` is that of the real answer. It decides
-        between the two feature versions only for a rejection at an index whose version is not known."""
+    def apply(self, command: Json, index: int, invoked: int) -> Json:
+        """Returns the expected answer, in which None stands for anything."""
         self._sent.append((index, max(invoked, self._sent[-1][1])))
-        is_new = self.rise.is_new(index)
-        staged = Staged(self, index, invoked, True if is_new is None and code == "INVALID" else is_new)
+        staged = Staged(self, index, invoked)
         try:
             if command.get("via") == "http":
-                answer = _http_transaction(staged, command, self.rise.clients_know(index))
+                answer = _http_transaction(staged, command)
             else:
                 answer = COMMANDS.get(command["kind"], _single)(staged, command)
         except Rejected as rejection:
@@ -55,14 +51,11 @@ def _transaction(staged: Staged, command: Json, unknown: tuple[bool | None, ...]
     return {"succeeded": holds, "results": [_operation(staged, one, unknown) for one in branch]}
 
 
-def _http_transaction(staged: Staged, command: Json, is_range: bool | None) -> Json:
-    """The port sends a plain transaction until it knows that the cluster has the new feature version."""
-    answer = _transaction(staged, command, () if is_range else (False, None))
-    if is_range:
-        staged.drop_transient_keys()
-        staged.note_order()
-    elif is_range is None:
-        staged.state.optional_changes |= {(staged.index, key, None) for key in staged.drop_transient_keys()}
+def _http_transaction(staged: Staged, command: Json) -> Json:
+    """The port sends a range transaction."""
+    answer = _transaction(staged, command, ())
+    staged.drop_transient_keys()
+    staged.note_order()
     return answer
 
 
@@ -101,7 +94,7 @@ def _changed(staged: Staged, operation: Json, old: Record | None) -> Record | No
     if kind == "cas" and base.mod_index != operation["mod_index"]:
         raise Rejected("COMPARE_FAILED")
     if operation.get("keep_ttl"):
-        return Record(operation["value"], staged.index, base.ttl, attached=staged.kept_attachment(old))
+        return Record(operation["value"], staged.index, base.ttl, attached=base.attached)
     if kind in ("put", "cas"):
         record = staged.new_record(operation["value"], operation.get("ttl_us", 0), operation.get("lease", 0))
         return dataclasses.replace(record, attached=operation.get("attach", False))

@@ -103,7 +103,7 @@ def _put(staged: Staged, put: Json) -> list[Any]:
     if put.get("keep_expiry"):
         staged.set(key, updates.with_value(staged, old, value))
     else:
-        attached = staged.kept_attachment(old) if put.get("keep") == "lease" else False
+        attached = put.get("keep") == "lease" and old is not None and old.attached
         staged.set(key, dataclasses.replace(staged.new_record(value, put.get("ttl_us", 0), lease), attached=attached))
     return _write_result(staged, put, old)
 

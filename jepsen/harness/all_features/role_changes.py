@@ -6,7 +6,6 @@ from dataclasses import dataclass
 
 from harness.all_features.caller import Caller
 from harness.all_features.messages import Json
-from harness.feature_rise import Rise
 
 # A "probe" succeeds only if the user names no role.
 STEPS = ("add_user", "assign", "create", "probe", "assign", "remove", "probe")
@@ -22,21 +21,21 @@ class Round:
     exists: bool = False  # the role
     named: bool = False  # by the user
 
-    def apply(self, step: str, is_new: bool) -> str:
-        """Returns the expected code. `is_new`: the entry has this release's feature version."""
+    def apply(self, step: str) -> str:
+        """Returns the expected code."""
         if step == "probe":
             return "COMPARE_FAILED" if self.named else "OK"
         if step == "assign":
-            if is_new and not self.exists:
+            if not self.exists:
                 return "INVALID"
             self.named = True
         elif step in ("create", "remove"):
             self.exists = step == "create"
-            self.named &= not is_new
+            self.named = False
         return "OK"
 
 
-def violations(writes: list[Json], rise: Rise) -> Iterator[str]:
+def violations(writes: list[Json]) -> Iterator[str]:
     rounds = collections.defaultdict(list)
     for write in writes:
         if "role_step" in write["command"]:
@@ -44,8 +43,8 @@ def violations(writes: list[Json], rise: Rise) -> Iterator[str]:
     for name, steps in rounds.items():
         state = Round()
         for write in steps:
-            step, code, is_new = write["command"]["role_step"], write["answer"]["code"], rise.is_new(write["index"])
-            if write["uncertain"] or is_new is None:  # A lost attempt may be executed at any later index.
+            step, code = write["command"]["role_step"], write["answer"]["code"]
+            if write["uncertain"]:  # A lost attempt may be executed at any later index.
                 break
-            if code != (expected := state.apply(step, is_new)):
+            if code != (expected := state.apply(step)):
                 yield f"index {write['index']}: expected {expected}, got {code}, for the step {step} of role {name}"

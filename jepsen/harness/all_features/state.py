@@ -41,7 +41,7 @@ class Record:
     # Both are None if the previous record may have expired.
     create_index: int | None = None
     version: int | None = None
-    attached: bool | None = False  # to a session. None if it depends on a feature version that is not known
+    attached: bool = False  # to a session
 
     @property
     def expires(self) -> bool:
@@ -90,7 +90,6 @@ class State:
         self.leases: Versioned[int, Lifetime] = Versioned()
         self.settings: list[tuple[int, HistorySetting]] = [(0, HistorySetting())]
         self.orders: dict[int, list[str]] = {}  # by index: the order in which watches must report the keys
-        self.optional_changes: set[Change] = set()
         self._changes: list[Change] = []
 
     def keys(self, first: str, last: str) -> list[str]:
@@ -133,11 +132,9 @@ class State:
 class Staged:
     """The changes of one command to the keys. They take effect once all of it has succeeded."""
 
-    def __init__(self, state: State, index: int, invoked: int, is_new: bool | None) -> None:
-        """`is_new`: whether the cluster has the new feature version, or None if that is not known."""
-        self.state, self.index, self.invoked, self.is_new = state, index, invoked, is_new
+    def __init__(self, state: State, index: int, invoked: int) -> None:
+        self.state, self.index, self.invoked = state, index, invoked
         self.records: dict[str, Record | None] = {}  # in the order in which watches report them
-        self.is_order_known = True
 
     def get(self, key: str) -> Record | None:
         return self.records[key] if key in self.records else self.state.get(key, self.index)
@@ -146,23 +143,14 @@ class Staged:
         keys = sorted({*self.state.keys(first, last), *(key for key in self.records if first <= key < last)})
         return {key: record for key in keys if (record := self.get(key))}
 
-    def kept_attachment(self, old: Record | None) -> bool | None:
-        """Whether the key is attached after a write that keeps its lease."""
-        if self.is_new is False or not old:
-            return False
-        return old.attached and self.is_new
-
     def require_versions(self, keys: Iterable[str]) -> None:
-        """The previous feature version answers as if each key without history had version 1."""
-        if self.is_new and not all(self.state.covers(key, self.index) for key in keys):
+        """Only keys with history have a version."""
+        if not all(self.state.covers(key, self.index) for key in keys):
             raise Rejected("INVALID")
 
-    def drop_transient_keys(self) -> list[str]:
-        """Drops and returns the keys that are absent before and after the command."""
-        keys = [key for key, record in self.records.items() if not record and not self.state.get(key, self.index)]
-        for key in keys:
-            del self.records[key]
-        return keys
+    def drop_transient_keys(self) -> None:
+        """Drops the keys that are absent before and after the command."""
+        self.records = {key: new for key, new in self.records.items() if new or self.state.get(key, self.index)}
 
     def lease(self, lease: int) -> Lifetime:
         found = self.state.leases.get(lease, self.index)
@@ -185,12 +173,9 @@ class Staged:
                 record = dataclasses.replace(record, create_index=None, version=None)
             else:
                 record = dataclasses.replace(record, create_index=old.create_index, version=old.version + 1)
-        if key in self.records and not is_touch:  # the new feature version orders a key by its last change
-            self.is_order_known &= self.is_new is not None
-            if self.is_new:
-                del self.records[key]
+        if key in self.records and not is_touch:  # a key is ordered by its last change
+            del self.records[key]
         self.records[key] = record
 
     def note_order(self) -> None:
-        if self.is_order_known:
-            self.state.orders[self.index] = list(self.records)
+        self.state.orders[self.index] = list(self.records)

@@ -17,9 +17,8 @@ def number(record: Record | None) -> int:
 
 
 def with_value(staged: Staged, old: Record | None, value: str) -> Record:
-    """The new record keeps the TTL and the lease, and from the new feature version the session."""
-    attached = staged.kept_attachment(old)
-    return dataclasses.replace(old or Record("", 0), value=value, mod_index=staged.index, attached=attached)
+    """The new record keeps the TTL, the lease and the session."""
+    return dataclasses.replace(old or Record("", 0), value=value, mod_index=staged.index)
 
 
 def updated(staged: Staged, operation: Json, old: Record | None) -> Record | None:

@@ -29,8 +29,7 @@ class NamedLevelPort(EtcdPort):
 
 
 def applies(plan: Plan) -> bool:
-    """The previous release is not held to this rule."""
-    return plan.probes_health and not plan.old and any(map(checker.is_partition, plan.nemeses))
+    return plan.probes_health and any(map(checker.is_partition, plan.nemeses))
 
 
 class Prober:

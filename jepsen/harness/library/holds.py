@@ -33,11 +33,10 @@ def loss(hold: Json, ledger: Ledger) -> Problems:
         yield f"had lost() false after it released {hold['key']}"
 
 
-def attachment(update: Json, ledger: Ledger) -> Problems:
-    """An update keeps a key's session from the new feature version, and detaches it before."""
-    if ledger.rise.is_new(update["index"]) not in (None, update["attached"]):
-        result = "kept" if update["attached"] else "removed"
-        yield f"{result} the session of {update['key']} at revision {update['index']}, against its feature version"
+def attachment(update: Json, _: Ledger) -> Problems:
+    """An update keeps a key's session."""
+    if not update["attached"]:
+        yield f"removed the session of {update['key']} at revision {update['index']}"
 
 
 def renewal(health: Health | None, hold: Json, _: Ledger) -> Problems:

@@ -6,8 +6,6 @@ import itertools
 from collections.abc import Iterable, Iterator
 from typing import Any, NamedTuple
 
-from harness.feature_rise import Rise
-
 Json = dict[str, Any]
 Problems = Iterator[str]
 
@@ -41,7 +39,6 @@ class Ledger:
     def __init__(self, versions: dict[str, list[Any]], entries: list[Json], stall: float) -> None:
         """`stall` is the longest time that may pass between an event in the library and its entry."""
         self.stall = stall
-        self.rise = Rise.of_journal(entries)
         self._keys = sorted(versions)
         self._changes = {
             key: [
@@ -85,10 +82,6 @@ class Ledger:
 
     def _count(self, key: str, index: float) -> int:
         return bisect.bisect_right(self._changes[key], index, key=lambda change: change.revision)
-
-    def is_range_transaction(self, write: Json, revision: int) -> bool:
-        """Whether a write is known to be one. Execute sends a plain transaction until it learns of the new feature version."""
-        return write["call"] != "Execute" or bool(self.rise.clients_know(revision))
 
 
 def difference(found: list[Any], expected: list[Any]) -> str:

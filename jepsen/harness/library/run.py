@@ -1,10 +1,7 @@
 """One run of the workload. Times are in seconds."""
 
-import json
-
 from cluster import Cluster
 from harness.application import Application, Json
-from harness.feature_rise import RiseObserver
 from harness.library import checker
 from harness.neighbours.health import Health, SECOND
 from harness.plan import Plan
@@ -24,16 +21,6 @@ def prepare(_plan: Plan, _cluster: Cluster) -> list[str]:
 class Run(Application):
     def __init__(self, plan: Plan, cluster: Cluster, recording: Recording) -> None:
         super().__init__(plan, cluster, recording, PATIENCE + FINAL_READS)
-        self._features = RiseObserver(cluster)
-
-    def __enter__(self) -> Application:
-        application = super().__enter__()
-        self._features.start()
-        return application
-
-    def __exit__(self, *_: object) -> None:
-        self._features.stop()
-        super().__exit__()
 
     def settings(self) -> Json:
         return {
@@ -45,10 +32,6 @@ class Run(Application):
         }
 
     def check(self, journal: list[Json]) -> list[Json]:
-        features = {"at": 0, **self._features.conclude()}
-        with open(self.journal_path, "a", encoding="utf-8") as file:
-            print(json.dumps(features), file=file)
-        journal = [features, *journal]
         if not self.plan.simulate:
             return checker.check(journal, REAL_STALL * SECOND, None)
         health = Health(read_lines(self.recording.path), round(self.plan.recovery * SECOND), SETTLE)

@@ -8,14 +8,14 @@ def found(put: Json, _: Ledger) -> Problems:
         yield f"said that found is {put['found']} after {put['puts']} puts of {put['key']}"
 
 
-def comparison(compare: Json, ledger: Ledger) -> Problems:
-    """An entry without `holds` was rejected. The previous feature version gives every such key version 1."""
+def comparison(compare: Json, _: Ledger) -> Problems:
+    """An entry without `holds` was rejected."""
     subject = f"for version > {compare['greater_than']} after {compare['puts']} puts of {compare['key']}"
     needs_version = compare["puts"] > 0 and compare["greater_than"] > 0
     if "holds" not in compare:
-        if not needs_version or ledger.rise.new_from is None:
+        if not needs_version:
             yield f"was rejected {subject}"
-    elif needs_version and ledger.rise.is_new(compare["index"]):
+    elif needs_version:
         yield f"invented an answer {subject}"
     elif compare["holds"] != (min(compare["puts"], 1) > compare["greater_than"]):
         yield f"answered {compare['holds']} {subject}"

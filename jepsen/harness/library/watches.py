@@ -21,16 +21,12 @@ def changes(page: Json, ledger: Ledger) -> Problems:
 
 
 def order(page: Json, ledger: Ledger) -> Problems:
-    """A transaction's changes arrive in the order of their keys' last writes, or before the rise, of their first."""
+    """A transaction's changes arrive in the order of their keys' last writes."""
     for revision, group in itertools.groupby(page["changes"], key=lambda change: change[0]):
         keys, write = [change[1] for change in group], ledger.rewrites.get(revision)
-        if write and ledger.is_range_transaction(write, revision):
+        if write:
             written = [key for key in _written_keys(write, revision, ledger) if key in keys]
-            by_last, by_first = list(dict.fromkeys(written[::-1]))[::-1], list(dict.fromkeys(written))
-            if (
-                keys
-                not in {True: [by_last], False: [by_first], None: [by_last, by_first]}[ledger.rise.is_new(revision)]
-            ):
+            if keys != list(dict.fromkeys(written[::-1]))[::-1]:
                 yield f"delivered the keys {keys} at revision {revision}, which were written in the order {written}"
 
 

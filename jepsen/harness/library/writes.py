@@ -1,6 +1,5 @@
 """The rules for writes. All puts of one call store the same value, which no other call uses."""
 
-import itertools
 from collections.abc import Iterable
 from typing import Any
 
@@ -29,7 +28,7 @@ def effect(write: Json, ledger: Ledger) -> Problems:
         keys = [*ledger.keys([DATA, DATA + "~"]), *(step[1] for step in write["steps"] if step[0] in ("put", "get"))]
         before = revision - 1 if write.get("committed", True) else revision
         state = {key: ledger.version(key, before).value for key in sorted(keys)}
-        for step in write["steps"] if ledger.is_range_transaction(write, revision) else _without_blind_finds(write):
+        for step in write["steps"]:
             if wrong := _replay(step, state, write.get("value")):
                 yield f"took place at revision {revision}, but its {step[0]} of {step[1]} returned {wrong}"
         stored = [(key, ledger.version(key, revision).value) for key in state]
@@ -37,22 +36,10 @@ def effect(write: Json, ledger: Ledger) -> Problems:
             yield f"took place at revision {revision}, where the cluster stored {wrong}"
 
 
-def _without_blind_finds(write: Json) -> list[list[Any]]:
-    """A put in a plain transaction does not read its key, and says that it was absent."""
-    pairs = itertools.pairwise([*write["steps"], [""]])
-    return [step for step, after in pairs if (step, after) != (["found", step[1], False], ["put", step[1]])]
-
-
-def rewrites(write: Json, ledger: Ledger) -> Problems:
-    """Execute can always put a key twice, and ExecuteRange can from the new feature version."""
-    if not write.get("rewrites"):
-        return
-    is_limited = write["call"] == "ExecuteRange"
-    if write.get("error") in ("INVALID", "UNSUPPORTED") and not (is_limited and ledger.rise.upgraded):
+def rewrites(write: Json, _: Ledger) -> Problems:
+    """A transaction may put a key twice."""
+    if write.get("rewrites") and write.get("error") in ("INVALID", "UNSUPPORTED"):
         yield f"was rejected with {write['error']} for writing a key twice"
-    for revision in applied_at(write, ledger):
-        if is_limited and ledger.rise.is_new(revision) is False:
-            yield f"put a key twice at revision {revision}, which the previous release cannot apply"
 
 
 def _within(bounds: list[str], keys: Iterable[str]) -> list[str]:
@@ -98,7 +85,7 @@ def cleared(clear: Json, ledger: Ledger) -> Problems:
     keys = ledger.keys(clear["range"])
     if (left := len(ledger.items(keys, clear["index"]))) or clear["deleted"] != len(keys):
         yield f"reported {clear['deleted']} of {len(keys)} keys as deleted, and left {left}"
-    elif clear["steps"] > 1 and (ledger.rise.upgraded or clear["at"] - clear["began"] >= clear["timeout_ms"] * 1000):
-        return  # The previous feature version has only steps, and so does a leader that had no time for the whole range.
+    elif clear["steps"] > 1 and clear["at"] - clear["began"] >= clear["timeout_ms"] * 1000:
+        return  # A leader that had no time for the whole range takes steps.
     elif clear["steps"] != 1 or len(ledger.items(keys, clear["index"] - 1)) != len(keys):
         yield f"reported {clear['steps']} steps, and did not delete all {len(keys)} keys in one at index {clear['index']}"

@@ -34,7 +34,7 @@ def flags_of(plan: Plan, node: int) -> list[str]:
     defaults = (*server_settings.BUFFERS, *plan.kind.server_settings)
     sizes = [] if has_sizes else storage_flags(plan.seed, node, defaults=defaults, min_segment=min_segment)
     chosen = server_settings.choose(plan.seed, node, not plan.kind.sets_sizes, plan.shape.value_bytes)
-    if (plan.etcd or plan.kind.run) and not plan.old:  # Only these use the gateways.
+    if plan.etcd or plan.kind.run:  # Only these use the gateways.
         chosen.update(server_settings.choose_gateway_threads(plan.seed, node))
     chosen.update(plan.kind.server_settings)
     if LARGEST_MEMTABLE in zip(sizes, sizes[1:]):

@@ -4,11 +4,9 @@ import unittest
 
 from harness.all_features import checkers, role_changes, settings
 from harness.all_features.messages import DATA, END, EXPIRING, LOCKS, PREFIX
-from harness.feature_rise import Rise
 
 A, B, MORTAL, LOCK = DATA + "a", DATA + "b", EXPIRING + "0", LOCKS + "0"
 HOUR = 3_600_000_000
-NEW, HELD = Rise(new_from=1), Rise(old_through=100, upgraded=True)
 PLAIN = {
     "code": "OK",
     "have": 0,
@@ -93,12 +91,12 @@ def journal():
     }
 
 
-def check(entries, rise=NEW):
-    return checkers.check([rise.entry(), *entries.values()])
+def check(entries):
+    return checkers.check(list(entries.values()))
 
 
-def verdicts(entries, rise=NEW):
-    return {row["name"]: row["valid"] for row in check(entries, rise) if row["valid"] is not True}
+def verdicts(entries):
+    return {row["name"]: row["valid"] for row in check(entries) if row["valid"] is not True}
 
 
 class Checkers(unittest.TestCase):
@@ -147,18 +145,16 @@ class Checkers(unittest.TestCase):
                 found = verdicts(good | {name: good.get(name, {}) | fields})
                 self.assertIs(found.get(checker), False, found)
 
-    def test_roles_follow_the_rules_of_the_feature_version(self):
-        def violations(rise, codes):
+    def test_users_name_only_roles_that_exist(self):
+        def violations(codes):
             writes = [
                 write(number + 1, {"name": "round", "role_step": step}, code=codes.get(number, "OK"))
                 for number, step in enumerate(role_changes.STEPS)
             ]
-            return len(list(role_changes.violations(writes, rise)))
+            return len(list(role_changes.violations(writes)))
 
-        new, old = {1: "INVALID"}, {3: "COMPARE_FAILED", 6: "COMPARE_FAILED"}
-        self.assertEqual([violations(NEW, new), violations(NEW, old)], [0, 3])
-        self.assertEqual([violations(HELD, old), violations(HELD, new)], [0, 3])
-        self.assertEqual(violations(Rise(old_through=2, new_from=3), {}), 0)
+        self.assertEqual(violations({1: "INVALID"}), 0)
+        self.assertEqual(violations({3: "COMPARE_FAILED", 6: "COMPARE_FAILED"}), 3)
 
     def test_a_listing_shows_exactly_the_groups_that_have_a_key(self):
         group = PREFIX + "history/"
@@ -283,10 +279,9 @@ class HistoryCheckers(unittest.TestCase):
         }
         entries = history_journal() | {"off": write(10, {"kind": "change_history", "enable": False}, 1, 10, floor=10)}
         answers = {"holds": {"ranges": [True, []]}, "fails": {"ranges": [False, []]}, "rejected": {"code": "INVALID"}}
-        for rise, right in ((NEW, "rejected"), (HELD, "holds")):
-            for name, answer in answers.items():
-                found = verdicts(entries | {"compare": write(11, compare, 1, 11, **answer)}, rise)
-                self.assertEqual("answers" not in found, name == right, (rise, name))
+        for name, answer in answers.items():
+            found = verdicts(entries | {"compare": write(11, compare, 1, 11, **answer)})
+            self.assertEqual("answers" not in found, name == "rejected", name)
 
     def test_each_fault_is_found_by_its_checker(self):
         good = history_journal()

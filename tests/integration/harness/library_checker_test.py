@@ -2,7 +2,6 @@
 
 import unittest
 
-from harness.feature_rise import Rise
 from harness.library import checker
 from harness.library.ledger import DATA, ELECTION, PROCLAIMED
 from harness.neighbours.health import Health
@@ -212,30 +211,10 @@ BROKEN = {
     ],
 }
 
-# The same for a cluster that is held at the previous feature version.
-HELD = Rise(old_through=15, upgraded=True)
-CORRECT_IF_HELD = [
-    BLIND_REWRITE,
-    PAGE,
-    REJECTED_REWRITE | AS_RANGE,
-    VERSION_1,
-    KEPT | {"attached": False},
-    CLEAR | {"steps": 2},
-]
-BROKEN_IF_HELD = {
-    "writes": [
-        ("its found", REWRITE | {"steps": [["found", C, False], *REWRITE["steps"][3:]]}),
-        ("writing a key twice", REJECTED_REWRITE),
-        ("previous release cannot apply", REWRITE | AS_RANGE),
-        ("was rejected", NO_VERSION),
-    ],
-    "holds": [("kept the session", KEPT)],
-}
 
-
-def check(entries, faults=(), rise=Rise(new_from=1)):
+def check(entries, faults=()):
     versions = [{"f": "versions", "key": key, "versions": listed} for key, listed in VERSIONS.items()]
-    journal = [*CLOCK, *(COMMON | entry for entry in (rise.entry(), *entries, END)), *versions]
+    journal = [*CLOCK, *(COMMON | entry for entry in (*entries, END)), *versions]
     return {row["name"].removeprefix("library-"): row for row in checker.check(journal, 0, Health(list(faults), 0))}
 
 
@@ -246,18 +225,10 @@ class Rules(unittest.TestCase):
         )
 
     def test_each_rule_can_fail(self):
-        self.assert_broken(BROKEN)
-
-    def test_a_held_cluster_has_the_rules_of_the_previous_version(self):
-        for entries in (CORRECT_IF_HELD, [REVERSED_REWRITE, PAGE]):
-            self.assertEqual([row for row in check(entries, rise=HELD).values() if row["valid"] is False], [])
-        self.assert_broken(BROKEN_IF_HELD, rise=HELD)
-
-    def assert_broken(self, broken, **cluster):
-        for name, cases in broken.items():
+        for name, cases in BROKEN.items():
             for words, *entries in cases:
                 with self.subTest(name=name, entries=entries):
-                    listed = check(entries, **cluster)[name].get("listed", [])
+                    listed = check(entries)[name].get("listed", [])
                     self.assertIn(words, "\n".join(one["sentence"] for one in listed))
 
     def test_a_fault_excuses_a_lost_hold(self):
