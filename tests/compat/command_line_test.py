@@ -548,7 +548,7 @@ class ThreeNodes(Programs):
     def test_feature_hold(self):
         """Added in release 0.10.0."""
         node = shlex.join(as_flags(self.cluster[1]))
-        for value in ("22", "off"):  # The lowest hold is the version of the previous release.
+        for value in ("23", "off"):  # The lowest hold is the version of the previous release.
             self.program(
                 "quorated", f"{node} --hold-feature-version {value} --print-config", says="hold-feature-version"
             )

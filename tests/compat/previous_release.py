@@ -4,7 +4,7 @@ import os
 import unittest
 from pathlib import Path
 
-FEATURE_VERSION = 22  # of the previous release, and therefore the minimum of this one
+FEATURE_VERSION = 23  # of the previous release, and therefore the minimum of this one
 
 
 def program(name: str) -> Path:

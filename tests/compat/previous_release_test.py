@@ -3,6 +3,7 @@
 import http.client
 import json
 import os
+import ssl
 import subprocess
 import unittest
 from collections.abc import Callable
@@ -10,7 +11,6 @@ from functools import partial
 from pathlib import Path
 from typing import Any
 
-import corruption_support
 import previous_release
 from client_api_test import check_every_call
 from cluster import BIN, Cluster, Node, tls_environment, wait_until
@@ -19,7 +19,7 @@ from kept import check_identical, output_of, unpack, wait_version
 from previous_release import FEATURE_VERSION
 
 HOLD = "--hold-feature-version"
-LOW_HOLD = 19
+LOW_HOLD = FEATURE_VERSION - 1
 
 Json = dict[str, Any]
 LARGE = "v" * ((1 << 20) + 1)
@@ -86,7 +86,6 @@ class PreviousRelease(unittest.TestCase):
         check_every_call(self, previous_release.program("compat_client_api"), cluster)
 
     def test_the_old_command_line(self) -> None:
-        """Its locks open their sessions in a way that this release's library no longer uses."""
         cluster = self.enterContext(Cluster(3))
         cluster.wait_ready()
         command = [previous_release.program("quorate"), "--deadline", "10s", "--endpoints", cluster.endpoints()]
@@ -95,6 +94,7 @@ class PreviousRelease(unittest.TestCase):
             ("incr dir/a --idempotency-key once", "2"),
             ("incr dir/a --idempotency-key once", "2"),
             ("scan dir/", "dir/a"),
+            ("scan dir/ --descending", "dir/a"),
             ("lock nightly -- echo held", "held"),
             ("lease grant 1h --id 42", "42"),
             ("status", "leader"),
@@ -117,16 +117,11 @@ class PreviousRelease(unittest.TestCase):
         self.enterContext(cluster).wait_ready()
         cluster.administer("leader", "move", "3")
 
-        def lists(*nodes: Node) -> bool:
-            members = json.loads(cluster[1].http("/v1/members", timeout=30)[1])["members"]
-            urls = [f"http://{node.http_endpoint}" if node in nodes else None for node in cluster]
-            return [member["http_url"] for member in members] == urls
+        def listed_by(node: Node) -> list[str]:
+            return [one["http_url"] for one in json.loads(node.http("/v1/members", timeout=30)[1])["members"]]
 
-        wait_until(lambda: lists(cluster[1], cluster[2]), 30, cluster.logs)
-        self.restart(cluster[2], self.old)
-        wait_until(lambda: lists(cluster[1]), 30, cluster.logs)
-        self.restart(cluster[3], self.new)
-        wait_until(lambda: lists(cluster[1], cluster[3]), 30, cluster.logs)
+        urls = [f"http://{node.http_endpoint}" for node in cluster]
+        wait_until(lambda: all(listed_by(node) == urls for node in cluster), 30, cluster.logs)
 
     def test_a_hold_below_the_minimum_must_be_released_first(self) -> None:
         held = (HOLD, str(LOW_HOLD))
@@ -154,6 +149,38 @@ class PreviousRelease(unittest.TestCase):
         self.restart(last, self.new, HOLD, str(FEATURE_VERSION))
         cluster.wait_ready()
         check_identical(self, cluster)
+
+    def test_names_of_missing_roles_in_older_data_block_no_change_and_grant_nothing(self) -> None:
+        """Below feature version 23, each user gets the names of the missing roles "old" and "root"."""
+        cluster = Cluster(1)
+        node = cluster[1]
+        cluster.serve_etcd()
+        certs = cluster.secure()
+        flags = node.flags
+        node.binary, node.flags = self.old, [*flags, HOLD, "22"]
+        self.enterContext(cluster).wait_ready()
+        cluster.enable_history("")
+        cluster.administer("role", "set", "kept")
+        for user in ("bystander", "cli", "etcd", "root"):
+            cluster.administer("user", "set", user, "--roles", "kept,old,root", "--new-secret")
+        self.restart(node, self.new, *flags)
+        cluster.wait_ready()
+
+        context = ssl.create_default_context(cafile=certs / "authority.crt")
+        context.load_cert_chain(certs / "client.crt", certs / "client.key")
+        context.set_alpn_protocols(["h2"])
+        admin = GrpcClient(node.etcd_address, context)
+        self.addCleanup(admin.close)
+
+        def roles(*users: str) -> list[list[str]]:
+            return [admin.call("UserGet", name=user).roles for user in users]
+
+        cluster.administer("user", "set", "cli", "--new-secret")
+        admin.call("UserChangePassword", name="etcd", password="new")
+        self.assertEqual(roles("cli", "etcd", "bystander"), [["kept"], ["kept"], ["kept", "old", "root"]])
+        admin.call("UserGrantRole", user="root", role="root")
+        admin.call("RoleAdd", name="old")
+        self.assertEqual(roles("root", "bystander"), [["kept", "root"], ["kept"]])
 
     def test_a_backup_across_releases_needs_a_quorum(self) -> None:
         """The user has only the backup permission."""
@@ -233,67 +260,6 @@ def outcome_of(reply: Json) -> object:
     return reply["index"], reply.get("succeeded"), reply.get("number"), results
 
 
-class DescendingScans(unittest.TestCase):
-    """Only node 1 runs this release. The others would ignore the order, and node 2 leads."""
-
-    SCAN = "scan", "k/", "--descending", "--keys-only"
-    KEYS = sorted((key.encode() for key in corruption_support.RECORDS), reverse=True)
-
-    def setUp(self) -> None:
-        self.cluster = Cluster(3, flags=corruption_support.FLAGS)
-        self.cluster[2].binary = self.cluster[3].binary = previous_release.program("quorated")
-        self.cluster.serve_etcd()
-        self.enterContext(self.cluster).wait_ready()
-        self.cluster.enable_history("")
-        corruption_support.load(self.cluster)
-        self.cluster.administer("leader", "move", "2")
-
-    def expect_unsupported(self, *flags: str) -> None:
-        code, out, error = self.cluster.quorate(*self.SCAN, *flags)
-        self.assertEqual((code, out), (1, b""), error)
-        self.assertIn(b"UNSUPPORTED", error)
-
-    def test_only_the_upgraded_node_serves_them(self) -> None:
-        token = json.loads(output_of(self.cluster, "--json", "get", "k/0000"))["token"]
-        for level in "strong", "strong-local", "bounded:10s", "eventual", f"session:{token}", f"as-of:{token}":
-            for ids in (), (2,), (3,):
-                code, out, error = self.cluster.quorate(*self.SCAN, "--read", level, ids=ids)
-                self.assertTrue((code, out.split()) == (0, self.KEYS), (level, ids, error))
-            self.expect_unsupported("--read", level, "--node", "2")
-            status, body = self.cluster[1].http(f"/v1/keys?prefix=k/&descending&keys-only&limit=1&read={level}")
-            self.assertEqual((status, json.loads(body)["key"].encode()), (200, self.KEYS[0]))
-        self.assertEqual(self.cluster[1].http("/v1/keys?prefix=k/&descending&node=3")[0], 501)
-
-        self.cluster[1].pause()  # No other node may win the race.
-        self.assertEqual(self.cluster.quorate(*self.SCAN, "--read", "eventual")[1], b"")
-        self.cluster[1].resume()
-
-    def test_an_interrupted_scan_does_not_continue_at_an_old_node(self) -> None:
-        command = [BIN / "quorate", "--endpoints", self.cluster.endpoints(), "--deadline", "30s", *self.SCAN[:3]]
-        with subprocess.Popen(
-            [*command, "--page=50"], stdout=subprocess.PIPE, stderr=subprocess.PIPE, bufsize=0
-        ) as scan:
-            assert scan.stdout is not None
-            start = scan.stdout.read(1)
-            self.assertEqual(self.cluster[1].terminate(), 0)
-            self.cluster[1].binary = self.cluster[2].binary
-            self.cluster[1].start()
-            self.cluster.wait_ready()
-            rest, error = scan.communicate(timeout=60)
-        keys = [line.split(b"\t")[0] for line in (start + rest).splitlines()]
-        self.assertEqual(keys, self.KEYS[: len(keys)])
-        self.assertIn(b"UNSUPPORTED", error)
-        self.expect_unsupported()
-
-    def test_the_etcd_port_sorts_what_it_must_read_from_the_old_leader(self) -> None:
-        corruption_support.damage(self.cluster[1])
-        client = GrpcClient(self.cluster[1].etcd_address)
-        self.addCleanup(client.close)
-        read = {"request_range": {"key": "k/", "range_end": "k0", "sort_order": "DESCEND"}}
-        reply = client.call("Txn", success=[{"request_put": {"key": "other"}}, read])
-        self.assertEqual([kv.key for kv in reply.responses[1].response_range.kvs], self.KEYS)
-
-
 class KeyedTransactions(unittest.TestCase):
     """A transaction that one release executed with an idempotency key is a repeat for the other."""
 
@@ -318,7 +284,7 @@ class KeyedTransactions(unittest.TestCase):
         self.assertEqual(old.terminate(), 0)
         old.binary = new.binary
         old.start()
-        wait_version(cluster, FEATURE_VERSION + 1)
+        wait_version(cluster, FEATURE_VERSION)
         cluster.wait_ready()
         self.check_repeats(by_old, run_all(cluster, new, new_cli, "old"))
 

@@ -161,5 +161,12 @@ class SecureDataWithPlainTransactions(SecureDataWithLocks):
     transaction_index = 89
 
 
+class SecureDataWithAtomicDeletes(SecureDataWithPlainTransactions):
+    """Has repeated writes in a range transaction instead, and adds an atomic range delete and a removed role."""
+
+    name = "data-82d693b-killed"
+    transaction_index = 131
+
+
 if __name__ == "__main__":
     unittest.main()

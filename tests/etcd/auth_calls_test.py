@@ -4,7 +4,6 @@ import json
 import unittest
 from concurrent.futures import ThreadPoolExecutor
 
-from cluster import wait_until
 from etcd_client import GrpcClient, b64
 from etcd_support import EtcdTest
 
@@ -226,40 +225,14 @@ class ConcurrentChanges(EtcdTest):
 
 
 class RemovedRoles(EtcdTest):
-    """Under a hold, each user gets the names of the missing roles "old" and "root"."""
-
     size = 1
     tls = True
-    flags = ("--hold-feature-version", "22")
-
-    @classmethod
-    def setUpClass(cls):
-        super().setUpClass()
-        cls.cluster.administer("role", "set", "kept")
-        for user in ("bystander", "cli", "etcd", "root"):
-            cls.cluster.administer("user", "set", user, "--roles", "kept,old,root", "--new-secret")
-        node = cls.cluster[1]
-        node.kill()
-        node.flags = [flag for flag in node.flags if flag not in cls.flags]
-        node.start()
-        cls.cluster.wait_ready()
-        wait_until(lambda: node.status()["feature_version"] > 22, 30, cls.cluster.logs)
 
     def roles(self, user):
         return self.grpc().call("UserGet", name=user).roles
 
-    def test_names_in_older_data_block_no_change_and_grant_nothing(self):
-        admin = self.grpc().call
-        self.cluster.administer("user", "set", "cli", "--new-secret")
-        admin("UserChangePassword", name="etcd", password="new")
-        self.assertEqual([self.roles("cli"), self.roles("etcd")], [["kept"], ["kept"]])
-        self.assertEqual(self.roles("bystander"), ["kept", "old", "root"])
-        admin("UserGrantRole", user="root", role="root")
-        admin("RoleAdd", name="old")
-        self.assertEqual([self.roles("root"), self.roles("bystander")], [["kept", "root"], ["kept"]])
-
     def test_a_removed_role_does_not_return_and_cannot_be_assigned(self):
-        for words in ("role set temp", "user set intern --roles kept,temp", "role remove temp"):
+        for words in ("role set kept", "role set temp", "user set intern --roles kept,temp", "role remove temp"):
             self.cluster.administer(*words.split())
         code, out, error = self.cluster.quorate("user", "set", "intern", "--roles", "temp", "--new-secret")
         self.assertEqual((code, out), (2, b""))

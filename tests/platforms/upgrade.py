@@ -3,7 +3,7 @@
 
 Each test upgrades with a hold, rolls back, upgrades again, releases the hold and ends with `quorate verify`. It takes about a
 minute. Transactions on /v1/txn write keys twice, and their idempotency keys are retried on the other release.
-The previous release is built once from the git history, with the system's compiler and libraries, and kept in build/releases.
+The previous release is built once from the git history, and kept in build/releases.
 The tests in tests/compat that need its programs run too. They include a program that was linked with its library.
 Finally, the same seeds of the workload everyday run on both releases. That comparison fails if only the previous release
 serves a load.
@@ -29,22 +29,15 @@ import upgrade_comparison
 
 ROOT = Path(__file__).resolve().parents[2]
 BIN = Path(os.environ.get("QUORATE_BIN", ROOT / "build/release/bin"))
-COMMIT = "4263bf22"  # of the previous release
+COMMIT = "82d693bd"  # of the previous release
 PREVIOUS = ROOT / "build/releases" / COMMIT
-# A cluster that upgrades mixes the programs of two compilers, which must agree on all results.
-SYSTEM_COMPILER = "/usr/bin/g++"
 PROGRAMS = ("quorated", "quorate", "quorate-convert", "compat_client_api")
 MIXED_RELEASE_TESTS = ("tests/compat/previous_release_test.py", "tests/compat/mixed_repair_test.py")
 HARNESS = [str(ROOT / "jepsen/run")] if "QUORATE_BIN" in os.environ else [str(ROOT / "run"), "jepsen"]
 # The time is only a limit, because the test ends with its last phase.
 TEST = "test -w all-features -n upgrade-trial,partitions --network proxy --hold 1.2s --rate 100 --time 300".split()
 REQUIRED_CHECKERS = {"answers", "states", "past", "leases", "lock-recipe", "election-recipe", "service", "verify"}
-ACROSS_THE_RISE = "across the rise of the feature version"
-REQUIRED_RETRIES = {
-    "from the previous to the current release",
-    "from the current to the previous release",
-    ACROSS_THE_RISE,
-}
+REQUIRED_RETRIES = {"from the previous to the current release", "from the current to the previous release"}
 
 
 def build_previous_release() -> None:
@@ -55,9 +48,7 @@ def build_previous_release() -> None:
     with tempfile.TemporaryDirectory(dir=PREVIOUS) as source:
         archive = subprocess.check_output(["git", "archive", COMMIT], cwd=ROOT)
         subprocess.run(["tar", "-x"], input=archive, cwd=source, check=True)
-        subprocess.run(
-            ["cmake", "--preset", "release", f"-DCMAKE_CXX_COMPILER={SYSTEM_COMPILER}"], cwd=source, check=True
-        )
+        subprocess.run(["cmake", "--preset", "release"], cwd=source, check=True)
         jobs = min(4, len(os.sched_getaffinity(0)))
         subprocess.run(["ninja", "-C", "build/release", f"-j{jobs}", *PROGRAMS], cwd=source, check=True)
         for name in PROGRAMS:
@@ -70,15 +61,12 @@ def constant(name: str) -> int:
 
 def missing_retries(journal: list[dict[str, Any]]) -> set[str]:
     """Returns the kinds of retry on /v1/txn that a test lacks."""
-    (rise,) = (entry for entry in journal if entry["f"] == "features")
     first: dict[str, str] = {}
     seen = set()
     for entry in journal:
         if "release" in entry and "index" in entry:
             original = first.setdefault(entry["command"]["idempotency_key"], entry["release"])
             seen.add(f"from the {original} to the {entry['release']} release")
-            if entry["index"] <= rise["old_through"] and entry["after"] >= rise["new_from"]:
-                seen.add(ACROSS_THE_RISE)
     return REQUIRED_RETRIES - seen
 
 

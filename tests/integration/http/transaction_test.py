@@ -1,4 +1,4 @@
-"""The one set of rules for transactions, over HTTP and in the CLI, also while the feature version is held."""
+"""The one set of rules for transactions, over HTTP and in the CLI."""
 
 import http.client
 import json
@@ -6,11 +6,10 @@ import subprocess
 import unittest
 from typing import Any
 
-from cluster import BIN, Node, wait_until
+from cluster import BIN, Node
 from support import OK, Cluster, ClusterTest
 
 MIB = 1 << 20
-HOLD = ["--hold-feature-version", "22"]
 Json = dict[str, Any]
 
 
@@ -45,7 +44,7 @@ def found(reply: Json) -> list[bool]:
     return [result["found"] for result in reply["results"]]
 
 
-class AnyVersion(ClusterTest):
+class Rules(ClusterTest):
     size = 1
 
     def test_a_branch_may_write_a_key_several_times(self) -> None:
@@ -70,10 +69,6 @@ class AnyVersion(ClusterTest):
             records = "".join(f"imported/{n:03}\t{value}\n" for n in range(300)).encode()
             self.expect(OK, "import", "--format", "lines", "-", stdin=records)
             self.assertEqual(self.expect(OK, "scan", "imported/"), records)
-
-
-class Held(AnyVersion):
-    flags = HOLD
 
 
 class Answers(ClusterTest):
@@ -118,21 +113,13 @@ class EtcdPort(unittest.TestCase):
         self.assertEqual(message(success=[either], failure=[delete, delete]), "ok")
 
 
-class ReleasedHold(unittest.TestCase):
-    def test_a_running_gateway_switches_and_still_repeats_earlier_results(self) -> None:
-        cluster = Cluster(3)
-        cluster[3].flags = HOLD
-        self.enterContext(cluster).wait_ready()
-        cluster.administer("leader", "move", "1")
-        steps = [step("del", "n"), put("n", "-1"), step("incr", "n"), step("get", "n"), step("get", "absent")]
-        first = execute(cluster[2], *steps, Idempotency_Key="once")
+class Repeats(ClusterTest):
+    size = 3
 
-        cluster[3].kill()
-        cluster[3].flags = []
-        cluster[3].start()
-        wait_until(lambda: all(node.says("feature_version") == 23 for node in cluster), 30, cluster.logs)
-        cluster.wait_ready()
-        for node in cluster:
+    def test_every_node_repeats_an_earlier_result(self) -> None:
+        steps = [step("del", "n"), put("n", "-1"), step("incr", "n"), step("get", "n"), step("get", "absent")]
+        first = execute(self.cluster[2], *steps, Idempotency_Key="once")
+        for node in self.cluster:
             self.assertEqual(found(execute(node, put("n"))), [True])
             again = execute(node, *steps, Idempotency_Key="once")
             self.assertEqual((again["repeated"], again["index"]), (True, first["index"]))

@@ -72,7 +72,7 @@ class RangeDeletes(ClusterTest):
                     self.assertEqual(again[field], first[field])
                 self.assertEqual(self.count(f"{name}/"), 3)
 
-    def test_a_repeat_follows_the_steps_of_the_previous_release(self):
+    def test_a_repeat_follows_the_steps_of_the_first_call(self):
         self.fill("c/", 1200)
         first = self.delete("c/", "--idempotency-key", "old", "--step", "500")
         self.fill("c/", 3)
@@ -87,19 +87,6 @@ class RangeDeletes(ClusterTest):
             self.expect(USAGE, "del", "--prefix", "d/", "--idempotency-key", key)
         self.expect(USAGE, "del", "--from", "e", "--to", "d")
         self.assertEqual(self.count("d/"), 3)
-
-
-class UnderAHold(ClusterTest):
-    size = 1
-    flags = ("--hold-feature-version", "22")
-
-    def test_a_range_takes_steps_and_runs_once(self):
-        lines = b"".join(b"k%04d\tv\n" % number for number in range(1200))
-        for _ in range(2):
-            self.expect(OK, *PATIENT, "import", "--format", "lines", "-", stdin=lines)
-            reply = self.json(*PATIENT, "del", "--prefix", "k", "--idempotency-key", "held")
-            self.assertEqual((reply["deleted"], reply["steps"]), (1200, 3))
-        self.assertEqual(int(self.expect(OK, "scan", "k", "--count")), 1200)
 
 
 if __name__ == "__main__":

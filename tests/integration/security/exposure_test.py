@@ -296,14 +296,13 @@ class Passwords(ExposureTest):
         self.assertEqual(self.cli(self.node, self.password, "get", "key").stdout.strip(), "hidden")
         self.assertEqual(self.http(address, "/v1/keys/key", password=self.password), (200, "hidden"))
 
-    def test_the_http_port_does_not_leave_the_denial_to_another_node(self):
-        """During an upgrade, that node may not know the rule."""
-        self.cluster[1].kill()
+    def test_every_node_and_the_ports_own_thread_deny_an_anonymous_read(self):
         address = (PUBLIC, self.node.http_port)
-        for method in ("GET", "PUT"):
-            status, body = self.http(address, "/v1/keys/key?node=1", method=method)
+        for query in ("node=1", "read=eventual") * 3:  # The port serves weak reads itself once it knows the caller.
+            status, body = self.http(address, f"/v1/keys/key?{query}")
             self.assertEqual((status, "access control is off" in body), (401, True), body)
-        self.assertEqual(self.http(address, "/v1/openapi.json")[0], 200)
+        for path in ("/v1/openapi.json", "/v1/members"):
+            self.assertEqual(self.http(address, path)[0], 200)
 
     def test_a_node_joins_before_it_knows_the_policy(self):
         self.switch("on")
