@@ -87,6 +87,26 @@ class Report(unittest.TestCase):
             ["Slowest tests:", *(f"{n}.0 s t{n}" for n in range(11, 1, -1)), "5 more", "12 passed, 0 failed"],
         )
 
+    def test_the_twenty_most_expensive_and_the_total_cover_only_this_run(self):
+        times = {f"t{n}": f"{n}.000\n" for n in range(22)} | {"killed": ""}
+        cases = "".join(f'<testcase name="{name}" status="run"/>' for name in times)
+        (self.directory / "tests.xml").write_text(f"<testsuite>{cases}</testsuite>")
+        (self.directory / "cpu").mkdir()
+        for name, text in (times | {"earlier": "100.000\n"}).items():
+            (self.directory / "cpu" / name).write_text(text)
+        self.assertEqual(
+            self.run_script(0, "--cpu-times", "cpu")[-24:],
+            [
+                "Most CPU time (user and system):",
+                *(f"{n}.0 s t{n}" for n in range(21, 1, -1)),
+                "231.0 s in total. cpu.txt lists every test",
+                "Not measured: killed",
+                "23 passed, 0 failed",
+            ],
+        )
+        table = [line.split() for line in (self.directory / "cpu.txt").read_text().splitlines()]
+        self.assertEqual(table, [["100.00", "earlier"], *([f"{n}.00", f"t{n}"] for n in range(21, -1, -1))])
+
     def test_a_missing_program_counts_as_failed(self):
         self.add("good", "")
         self.add("bad", "exit(1)")

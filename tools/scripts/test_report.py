@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Summarize ctest's JUnit report: the slowest tests, every skip, and the counts.
+"""Summarize ctest's JUnit report: the slowest tests, the CPU times, every skip, and the counts.
 
 Skips inside a test are read from its output: those of unittest and GoogleTest, and lines with "SKIPPED: reason".
 Truncated output could hide a skip, so it counts as one.
@@ -15,6 +15,7 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 SLOWEST = 10
+MOST_EXPENSIVE = 20
 NO_REASON = "no reason was printed"
 NOT_VERBOSE = "no reason was printed (run unittest with -v)"
 TRUNCATED = "the output is truncated and may hide skips (raise ctest's --test-output-size-passed)"
@@ -76,6 +77,26 @@ def read_allowed(path: Path) -> set[str]:
     return {line for line in lines if line and not line.startswith("#")}
 
 
+def read_cpu_times(directory: Path) -> dict[str, float]:
+    """Returns the seconds of each test's latest run, most expensive first. A test that ctest killed has none."""
+    times = {file.name: float(text) for file in sorted(directory.iterdir()) if (text := file.read_text())}
+    return dict(sorted(times.items(), key=lambda item: -item[1]))
+
+
+def save_cpu_times(times: dict[str, float], path: Path) -> None:
+    path.write_text("".join(f"{seconds:8.2f}  {name}\n" for name, seconds in times.items()))
+
+
+def print_cpu_times(tests: list[Test], times: dict[str, float], path: Path) -> None:
+    names = {test.name for test in tests}
+    measured = [(name, seconds) for name, seconds in times.items() if name in names]
+    lines = [f"{seconds:6.1f} s  {name}" for name, seconds in measured[:MOST_EXPENSIVE]]
+    lines.append(f"{sum(seconds for _, seconds in measured):6.1f} s  in total. {path} lists every test")
+    if unmeasured := sorted(names - times.keys()):
+        lines.append(f"Not measured: {', '.join(unmeasured)}")
+    print_section("Most CPU time (user and system):", lines)
+
+
 def print_section(title: str, lines: list[str]) -> None:
     if lines:
         print(title, *lines, sep="\n  ")
@@ -87,11 +108,17 @@ def main() -> int:
     parser.add_argument(
         "--allowed-skips", type=Path, metavar="FILE", help='fail unless each skip is a line "TEST: REASON" there'
     )
+    parser.add_argument(
+        "--cpu-times", type=Path, metavar="DIR", help="report the tests' CPU times in DIR, and collect them in DIR.txt"
+    )
     parser.add_argument("--note", metavar="TEXT", help="print this before the counts")
     options = parser.parse_args()
     try:
         tests = [read_test(case) for case in ElementTree.parse(options.report).iter("testcase")]
         allowed = read_allowed(options.allowed_skips) if options.allowed_skips else None
+        if options.cpu_times:
+            cpu_times, cpu_table = read_cpu_times(options.cpu_times), options.cpu_times.with_suffix(".txt")
+            save_cpu_times(cpu_times, cpu_table)
     except ElementTree.ParseError as error:
         parser.error(f"{options.report} is not valid XML: {error}")
     except (OSError, ValueError) as error:
@@ -99,6 +126,8 @@ def main() -> int:
 
     slowest = sorted(tests, key=lambda test: -test.seconds)[:SLOWEST]
     print_section("Slowest tests:", [f"{test.seconds:6.1f} s  {test.name}" for test in slowest])
+    if options.cpu_times:
+        print_cpu_times(tests, cpu_times, cpu_table)
     skips = Counter(f"{test.name}: {reason}" for test in tests for reason in test.skips)
     print_section("Skipped:", [f"{count:3}  {skip}" for skip, count in sorted(skips.items())])
     unlisted = [] if allowed is None else sorted(skips.keys() - allowed)
