@@ -1,6 +1,15 @@
-# `ctest` runs all tests. See docs/internals/testing.md.
+# `ctest --preset all` runs all tests. See docs/internals/testing.md.
 include(registration.cmake)
 include(controlled.cmake)
+
+# Starts each test. A cross build has no such launcher, because it could not run here.
+if(NOT CMAKE_CROSSCOMPILING)
+  add_executable(cpu-time support/cpu_time.cc)
+  set_target_properties(cpu-time PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
+  target_compile_options(cpu-time PRIVATE -fno-sanitize=all)
+  target_link_options(cpu-time PRIVATE -fno-sanitize=all)
+  file(MAKE_DIRECTORY ${QUORATE_CPU_TIMES})
+endif()
 
 quorate_library(memory_file_system support/memory_file_system.cc)
 target_link_libraries(memory_file_system PUBLIC quorate_files)
@@ -12,18 +21,18 @@ quorate_library(test_main support/test_main.cc)
 target_link_libraries(test_main PUBLIC GTest::gtest)
 quorate_optimize(0 test_main)
 
-# quorate_tests(PROGRAM SOURCES FILES... LIBRARIES LIBS... [HEADERS <HEADER>...] [LABEL LABEL] [OPTIMIZE LEVEL] [QUICK]
+# quorate_tests(PROGRAM SOURCES FILES... LIBRARIES LIBS... [LABEL LABEL] [OPTIMIZE LEVEL] [QUICK]
 #               [VIRTUAL PATTERNS... [REAL NAMES...]]) declares
 # a GoogleTest program, which is compiled as one file. Each NAME_test.cc becomes the ctest test NAME_test, and declares a
 # namespace of that name. Optimizing test code takes longer than running it, so the default level is 0.
 # The tests whose names match a VIRTUAL pattern run on virtual time, except for the REAL ones.
 function(quorate_tests program)
-  cmake_parse_arguments(ARG "QUICK" "LABEL;OPTIMIZE" "SOURCES;LIBRARIES;HEADERS;VIRTUAL;REAL" ${ARGN})
+  cmake_parse_arguments(ARG "QUICK" "LABEL;OPTIMIZE" "SOURCES;LIBRARIES;VIRTUAL;REAL" ${ARGN})
   if(NOT DEFINED ARG_OPTIMIZE)
     set(ARG_OPTIMIZE 0)
   endif()
   add_executable(${program} ${ARG_SOURCES})
-  quorate_compile_as_one(${program} <gtest/gtest.h> ${ARG_HEADERS})
+  quorate_compile_as_one(${program})
   quorate_optimize(${ARG_OPTIMIZE} ${program})
   target_link_libraries(${program} PRIVATE ${ARG_LIBRARIES} checkout_paths test_main)
   quorate_prefer_optimized_templates(${program})
@@ -35,11 +44,10 @@ function(quorate_tests program)
     if(ARG_VIRTUAL AND name MATCHES "^(${virtual})$" AND NOT name IN_LIST ARG_REAL)
       quorate_virtual_test(${name} ${program} ${name})
     else()
-      add_test(NAME ${name} COMMAND ${program} ${name})
+      quorate_test(${name} COMMAND ${program} ${name})
     endif()
     # The limit detects hangs. The exhaustive tests can take five minutes on a busy machine.
     set_tests_properties(${name} PROPERTIES TIMEOUT 900 LABELS "${ARG_LABEL}")
-    quorate_test_needs(${name} PROGRAMS ${program})
     if(ARG_QUICK)
       quorate_quick_tests(${name})
     endif()

@@ -2,6 +2,11 @@
 
 set(virtual_tests cancellation corrupt_reads lagging_node lease serializable_local stages watch_restart)
 
+quorate_test_needs(etcd_port_checkers PROGRAMS ${QUORATE_HARNESS_PROGRAMS})
+quorate_test_needs(etcd_port_convert PROGRAMS quorate-convert quorate-inspect)
+quorate_test_needs(etcd_port_differential PROGRAMS quorated-controls)
+quorate_test_needs(etcd_port_move PROGRAMS quorate-convert)
+
 file(GLOB scripts CONFIGURE_DEPENDS *_test.py)
 foreach(script IN LISTS scripts)
   string(REGEX REPLACE ".*/(.*)_test.py" "\\1" name ${script})
@@ -15,8 +20,3 @@ endforeach()
 # The other tests use the machine's default, which is one thread on two cores and in a simulation.
 set_property(TEST etcd_port_concurrency etcd_port_metrics etcd_port_snapshot etcd_port_transport etcd_port_users etcd_port_watch
              APPEND PROPERTY ENVIRONMENT QUORATE_GATEWAY_THREADS=4)
-
-quorate_test_needs(etcd_port_checkers PROGRAMS ${QUORATE_HARNESS_PROGRAMS})
-quorate_test_needs(etcd_port_convert PROGRAMS quorate-convert quorate-inspect)
-quorate_test_needs(etcd_port_differential PROGRAMS quorated-controls)
-quorate_test_needs(etcd_port_move PROGRAMS quorate-convert)

@@ -13,10 +13,8 @@ function(quorate_fuzz name)
   if(QUORATE_FUZZ)
     add_dependencies(fuzz ${target})
   else()
-    add_test(NAME ${target} COMMAND ${target} --rounds ${ARG_ROUNDS}
-             WORKING_DIRECTORY ${CMAKE_BINARY_DIR}/fuzz)
-    set_tests_properties(${target} PROPERTIES TIMEOUT 300)
-    quorate_test_needs(${target} PROGRAMS ${target})
+    quorate_test(${target} COMMAND ${target} --rounds ${ARG_ROUNDS})
+    set_tests_properties(${target} PROPERTIES TIMEOUT 300 WORKING_DIRECTORY ${CMAKE_BINARY_DIR}/fuzz)
   endif()
 endfunction()
 
@@ -82,8 +80,6 @@ if(NOT QUORATE_FUZZ)
   set_tests_properties(fuzz_planted PROPERTIES PASS_REGULAR_EXPRESSION "to see it again: .*fuzz_planted.reproducer")
 
   # Runs libFuzzer briefly on all targets. The test is skipped if the preset `fuzz` is not built.
-  find_package(Python3 REQUIRED COMPONENTS Interpreter)
-  add_test(NAME libfuzzer COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run.py --seconds 20)
+  quorate_test(libfuzzer COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run.py --seconds 20)
   set_tests_properties(libfuzzer PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
-  quorate_test_needs(libfuzzer)
 endif()

@@ -22,9 +22,7 @@ foreach(kind hidden shared)
   set_target_properties(${plugin} PROPERTIES PREFIX "" LIBRARY_OUTPUT_DIRECTORY ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 endforeach()
 
-quorate_python_test(process_host host_test.py)
-quorate_test_needs(process_host PROGRAMS client-host client-plugin-hidden client-plugin-shared)
+quorate_python_test(process_host host_test.py NEEDS client-host client-plugin-hidden client-plugin-shared)
 
-add_test(NAME process_build_flags COMMAND ${Python3_EXECUTABLE} -B ${CMAKE_CURRENT_SOURCE_DIR}/build_flags_test.py
-                                          ${CMAKE_CXX_COMPILER} "$<TARGET_PROPERTY:quorate_client,INCLUDE_DIRECTORIES>")
-quorate_test_needs(process_build_flags)
+quorate_test(process_build_flags COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/build_flags_test.py
+                                         ${CMAKE_CXX_COMPILER} "$<TARGET_PROPERTY:quorate_client,INCLUDE_DIRECTORIES>")

@@ -24,9 +24,8 @@ quorate_optimize(1 quorate-sim)
 
 # Each run uses every core, so one at a time is enough.
 function(quorate_simulation name)
-  add_test(NAME ${name} COMMAND ${QUORATE_LOW_PRIORITY} $<TARGET_FILE:quorate-sim> ${ARGN})
+  quorate_test(${name} COMMAND ${QUORATE_LOW_PRIORITY} $<TARGET_FILE:quorate-sim> ${ARGN})
   set_tests_properties(${name} PROPERTIES TIMEOUT ${QUORATE_LOW_PRIORITY_TIMEOUT} RESOURCE_LOCK simulator COST 300)
-  quorate_test_needs(${name} PROGRAMS quorate-sim)
 endfunction()
 
 quorate_simulation(sim_seeds --seeds 1..300)

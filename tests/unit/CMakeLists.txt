@@ -22,26 +22,23 @@ endfunction()
 quorate_library(fake_node ../support/fake_node.cc)
 target_link_libraries(fake_node PUBLIC quorate_client quorate_proto GTest::gtest)
 quorate_optimize(0 fake_node)
-set(NETWORK_HEADERS <client/proto/wire.pb.h> <quorate/client.h> <boost/asio/ip/tcp.hpp> <boost/asio/steady_timer.hpp>)
 
 quorate_unit_tests(base LIBRARIES quorate_raft quorate_flags quorate_format quorate_memory quorate_proto VIRTUAL memory_account_test)
 quorate_unit_tests(raft QUICK LIBRARIES quorate_raft)
-quorate_unit_tests(log QUICK LIBRARIES memory_file_system quorate_log)
+quorate_unit_tests(log LIBRARIES memory_file_system quorate_log)
 quorate_unit_tests(state LIBRARIES quorate_state quorate_proto quorate_tools RocksDB::rocksdb
                    SEPARATE storage_database_disk_test|cold_ranges_test)
-quorate_unit_tests(node QUICK LIBRARIES memory_file_system quorate_node quorate_proto)
-quorate_unit_tests(server LIBRARIES fake_node quorate_server ${CMAKE_DL_LIBS} HEADERS ${NETWORK_HEADERS} SEPARATE host_names_test
-                   VIRTUAL .*)
-quorate_unit_tests(client QUICK LIBRARIES fake_node quorate_tools quorate_testing HEADERS ${NETWORK_HEADERS}
+quorate_unit_tests(node LIBRARIES memory_file_system quorate_node quorate_proto)
+quorate_unit_tests(server LIBRARIES fake_node quorate_server ${CMAKE_DL_LIBS} SEPARATE host_names_test VIRTUAL .*)
+quorate_unit_tests(client LIBRARIES fake_node quorate_tools quorate_testing
                    VIRTUAL .* REAL client_invariant_test client_scaling_test client_threads_test packet_progress_test pipe_test tls_test
                    revocation_watch_test)
-quorate_unit_tests(patterns LIBRARIES fake_node quorate_testing HEADERS ${NETWORK_HEADERS})
-quorate_unit_tests(tools LIBRARIES fake_node memory_file_system quorate_app_test quorate_inspection HEADERS ${NETWORK_HEADERS} <nlohmann/json.hpp>
+quorate_unit_tests(patterns LIBRARIES fake_node quorate_testing)
+quorate_unit_tests(tools LIBRARIES fake_node memory_file_system quorate_app_test quorate_inspection
                    VIRTUAL client_.* import_batching_test import_detection_test)
-quorate_unit_tests(gateway LIBRARIES quorate_gateway HEADERS ${NETWORK_HEADERS} VIRTUAL .*)
-quorate_unit_tests(etcd LIBRARIES fake_node memory_file_system quorate_tools quorate_etcd_api quorate_server HEADERS ${NETWORK_HEADERS} <src/etcd_api/proto/etcd.pb.h>
-                   VIRTUAL .*)
-quorate_unit_tests(check LIBRARIES quorate_checkers HEADERS <nlohmann/json.hpp>)
+quorate_unit_tests(gateway LIBRARIES quorate_gateway VIRTUAL .*)
+quorate_unit_tests(etcd LIBRARIES fake_node memory_file_system quorate_tools quorate_etcd_api quorate_server VIRTUAL .*)
+quorate_unit_tests(check LIBRARIES quorate_checkers)
 
 # The portability tests again, with the POSIX fallbacks. The program links no library that was built without them.
 add_executable(portability_posix_test base/portability_test.cc)
@@ -50,9 +47,8 @@ target_include_directories(portability_posix_test PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(portability_posix_test PRIVATE test_main tl::expected)
 quorate_optimize(0 portability_posix_test)
 set_target_properties(portability_posix_test PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/tests)
-add_test(NAME portability_posix_test COMMAND portability_posix_test)
+quorate_test(portability_posix_test COMMAND portability_posix_test)
 set_tests_properties(portability_posix_test PROPERTIES TIMEOUT 300 LABELS base)
-quorate_test_needs(portability_posix_test PROGRAMS portability_posix_test)
 
 add_dependencies(unit_base portability_posix_test)
 add_dependencies(unit_client quorated)

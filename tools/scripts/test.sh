@@ -2,7 +2,7 @@
 # shellcheck disable=SC2154  # ./run sets `test_groups`, and dependencies.sh sets `toolchain`
 
 # test_names CTEST_ARGUMENTS...
-test_names() { ctest --test-dir build/release -N "$@" | sed -n 's/^ *Test *#[0-9]*: //p'; }
+test_names() { ctest -N "$@" | sed -n 's/^ *Test *#[0-9]*: //p'; }
 
 # The test `libfuzzer` runs these programs, and is skipped if they are not built.
 build_fuzzers() {
@@ -14,43 +14,40 @@ build_fuzzers() {
   fi
 }
 
-# build_for_tests CTEST_ARGUMENTS...
+# build_for_tests NAMES...
 build_for_tests() {
-  local listed targets
-  listed=$(python3 tools/scripts/test_targets.py build/release "$@")
-  mapfile -t targets <<<"$listed"
-  build release "${targets[@]}"
-  if test_names "$@" | grep -x libfuzzer >/dev/null; then build_fuzzers; fi
+  build release "${@/#/test_prep/}"
+  [[ " $* " != *" libfuzzer "* ]] || build_fuzzers
 }
 
+# A tier is a test preset of CMakePresets.json.
 run_tests() {
-  local report=$PWD/build/release/tests.xml outcome=0 tier='' default_tier=quick only_list='' argument arguments=() summary=()
+  local directory=build/release outcome=0 tier='' default_tier=quick only_list='' argument arguments=() listed names summary=()
   for argument in "$@"; do
     case $argument in
       -h | --help) usage | grep '^\./run test'; return ;;
       --all | --rest) tier=${argument#--}; continue ;;
+      -N | --show-only*) only_list=yes; continue ;;
       -[RLI] | --tests-* | --label-regex* | --rerun-failed) default_tier=all ;;
-      -N | --show-only*) only_list=yes ;;
     esac
     arguments+=("$argument")
   done
+  tier=${tier:-$default_tier}
   prepare release "${test_groups[@]}"
   build release build.ninja  # updates the list of tests
-  case ${tier:-$default_tier} in
-    quick)
-      arguments+=(-L '^quick$')
-      summary+=(--note "./run test --all adds $(test_names -LE '^quick$' | wc -l) tests") ;;
-    rest) arguments+=(-LE '^quick$') ;;
-  esac
-  [ -z "$only_list" ] || { test_names "${arguments[@]}"; return; }
-  build_for_tests "${arguments[@]}"
+  listed=$(test_names --preset "$tier" "${arguments[@]}") || die "ctest cannot list the tests"
+  [ -n "$listed" ] || die "no test matches$(shell_words "$@"). List the tests with ./run test --all -N"
+  [ -z "$only_list" ] || { echo "$listed"; return; }
+  mapfile -t names <<<"$listed"
+  build_for_tests "${names[@]}"
 
-  rm -f "$report"
-  # Most tests wait more than they compute, so more of them run than there are cores.
-  PATH=$PWD/build/peers/bin:$PATH ctest --test-dir build/release --parallel "$(($(nproc) < 5 ? 2 * $(nproc) + 3 : 12))" \
-    --output-on-failure --test-output-size-passed 10000000 --output-junit "$report" "${arguments[@]}" || outcome=$?
-  [ -s "$report" ] || die "ctest wrote no report"
+  [ "$tier" != quick ] || summary+=(--note "./run test --all adds $(test_names --preset all -LE '^quick$' | wc -l) tests")
   [ -z "${QUORATE_ALLOWED_SKIPS:-}" ] || summary+=(--allowed-skips "$QUORATE_ALLOWED_SKIPS")
-  python3 tools/scripts/test_report.py "$report" "${summary[@]}" || outcome=$?
+  rm -f "$directory/tests.xml"
+  mkdir -p "$directory/cpu_times"
+  # Most tests wait more than they compute, so more of them run than there are cores. A preset cannot compute that number.
+  ctest --preset "$tier" --parallel "$(($(nproc) < 5 ? 2 * $(nproc) + 3 : 12))" "${arguments[@]}" || outcome=$?
+  [ -s "$directory/tests.xml" ] || die "ctest wrote no report"
+  python3 tools/scripts/test_report.py "$directory/tests.xml" --cpu-times "$directory/cpu_times" "${summary[@]}" || outcome=$?
   return $outcome
 }
