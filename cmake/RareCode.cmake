@@ -18,8 +18,7 @@ function(quorate_split_rare_code library)
     get_property(value TARGET ${library} PROPERTY ${property})
     set_property(TARGET ${library}_rare PROPERTY ${property} ${value})
   endforeach()
-  get_property(headers TARGET ${library} PROPERTY PRECOMPILE_HEADERS)
-  quorate_compile_as_one(${library}_rare ${headers})
+  quorate_compile_as_one(${library}_rare)
   quorate_optimize(g ${library}_rare)
 
   # The two call each other. If they are split, each has an object per folder, and the linker needs several passes.

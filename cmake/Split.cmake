@@ -1,59 +1,43 @@
-# Compiles the targets that a developer names in smaller units, so that repeated edits are quick: a library folder by folder,
-# and a program file by file. The target `as_one` checks that each could still be compiled as one file.
-set(QUORATE_SPLIT "" CACHE STRING "Targets to compile in small units, such as quorate_server,unit_server")
-string(REGEX MATCHALL "[^,; ]+" QUORATE_SPLIT_TARGETS "${QUORATE_SPLIT}")
-add_custom_target(as_one)
+# Compiles the source files that a developer names one by one, so that repeated edits of them are quick. The rest of each
+# library stays in its unit.
+set(QUORATE_SPLIT "" CACHE STRING "Source files or folders to compile file by file, such as src/server/scheduler")
 
-# quorate_split_if_chosen(TARGET <HEADER>...) also precompiles the headers. LIBRARY_rare is split together with LIBRARY.
-function(quorate_split_if_chosen target)
-  string(REGEX REPLACE "_rare$" "" name ${target})
-  set_property(GLOBAL APPEND PROPERTY QUORATE_SPLITTABLE ${name})
-  if(NOT name IN_LIST QUORATE_SPLIT_TARGETS)
-    return()
-  endif()
-  get_target_property(folder ${target} SOURCE_DIR)
-  get_target_property(sources ${target} SOURCES)
-  list(TRANSFORM sources PREPEND ${folder}/ REGEX "^[^/]")
-  target_precompile_headers(${target} PRIVATE ${ARGN})
-  quorate_check_as_one(${target} ${sources})
-  get_target_property(type ${target} TYPE)
-  if(type STREQUAL EXECUTABLE)
-    set_target_properties(${target} PROPERTIES UNITY_BUILD OFF)
-  else()
-    quorate_group_by_folder(${target} ${sources})
-  endif()
-endfunction()
-
-function(quorate_group_by_folder target)
-  set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
-  foreach(source IN LISTS ARGN)
-    cmake_path(GET source PARENT_PATH folder)
-    cmake_path(RELATIVE_PATH folder BASE_DIRECTORY ${CMAKE_SOURCE_DIR})
-    string(MAKE_C_IDENTIFIER ${folder} group)
-    set_source_files_properties(${source} TARGET_DIRECTORY ${target} PROPERTIES UNITY_GROUP ${group})
+# quorate_split_path(PATH DIRECTORY FOUND) splits off the sources at or below PATH, in the targets of DIRECTORY and of its
+# subdirectories. It sets the variable FOUND if there are any.
+function(quorate_split_path path directory found)
+  get_directory_property(targets DIRECTORY ${directory} BUILDSYSTEM_TARGETS)
+  foreach(target IN LISTS targets)
+    get_property(sources TARGET ${target} PROPERTY SOURCES)
+    list(FILTER sources INCLUDE REGEX "\\.cc$")
+    foreach(source IN LISTS sources)
+      cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${directory} NORMALIZE)
+      cmake_path(IS_PREFIX path ${source} is_chosen)
+      if(is_chosen)
+        set_property(SOURCE ${source} DIRECTORY ${directory} PROPERTY SKIP_UNITY_BUILD_INCLUSION ON)
+        set(${found} ON)
+      endif()
+    endforeach()
   endforeach()
+  get_directory_property(subdirectories DIRECTORY ${directory} SUBDIRECTORIES)
+  foreach(subdirectory IN LISTS subdirectories)
+    quorate_split_path(${path} ${subdirectory} ${found})
+  endforeach()
+  return(PROPAGATE ${found})
 endfunction()
 
-function(quorate_check_as_one target)
-  add_library(${target}_as_one OBJECT EXCLUDE_FROM_ALL ${ARGN})
-  set_target_properties(${target}_as_one PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-  target_compile_options(${target}_as_one PRIVATE -fsyntax-only $<TARGET_PROPERTY:${target},COMPILE_OPTIONS>)
-  target_compile_definitions(${target}_as_one PRIVATE $<TARGET_PROPERTY:${target},COMPILE_DEFINITIONS>)
-  target_include_directories(${target}_as_one PRIVATE $<TARGET_PROPERTY:${target},INCLUDE_DIRECTORIES>)
-  add_dependencies(${target}_as_one ${target})  # for the files that protoc generates
-  add_dependencies(as_one ${target}_as_one)
-endfunction()
-
-# Runs after all targets are declared. Without the tests, an unknown name may be that of a test program.
-function(quorate_check_split_names)
-  get_property(known GLOBAL PROPERTY QUORATE_SPLITTABLE)
-  list(REMOVE_DUPLICATES known)
-  list(SORT known)
-  foreach(name IN LISTS QUORATE_SPLIT_TARGETS)
-    if(BUILD_TESTING AND NOT name IN_LIST known)
-      list(JOIN known ", " known)
-      set_property(CACHE QUORATE_SPLIT PROPERTY VALUE "")  # The mistake would otherwise fail every later build.
-      message(FATAL_ERROR "QUORATE_SPLIT names the unknown target '${name}'. Choose among: ${known}")
+# Runs after all targets are declared.
+function(quorate_split_chosen_files)
+  string(REGEX MATCHALL "[^,; ]+" names "${QUORATE_SPLIT}")
+  foreach(name IN LISTS names)
+    cmake_path(ABSOLUTE_PATH name BASE_DIRECTORY ${PROJECT_SOURCE_DIR} NORMALIZE OUTPUT_VARIABLE path)
+    set(has_sources OFF)
+    quorate_split_path(${path} ${PROJECT_SOURCE_DIR} has_sources)
+    # The tests have no targets until a command needs them.
+    if(has_sources OR (NOT BUILD_TESTING AND name MATCHES "^tests/" AND EXISTS ${path}))
+      continue()
     endif()
+    set_property(CACHE QUORATE_SPLIT PROPERTY VALUE "")  # The mistake would otherwise fail every later build.
+    message(FATAL_ERROR "QUORATE_SPLIT names '${name}', which matches no source file of the build. Give .cc files or their "
+                        "folders, relative to the checkout, such as src/server/scheduler/write_scheduler.cc.")
   endforeach()
 endfunction()

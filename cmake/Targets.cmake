@@ -3,22 +3,15 @@
 # Most of the compile time goes to headers, so each target is compiled as one file, in which file-local names must be unique.
 include(${CMAKE_CURRENT_LIST_DIR}/Split.cmake)
 
-set(QUORATE_STANDARD_HEADERS <algorithm> <chrono> <cstdint> <deque> <functional> <map> <memory> <optional> <span> <string>
-    <string_view> <variant> <vector>)
-
-# quorate_library(NAME SOURCES... [HEADERS <HEADER>...]) declares a static library whose headers are included from the
-# repository root ("raft/raft.h").
+# quorate_library(NAME SOURCES...) declares a static library whose headers are included from the repository root ("raft/raft.h").
 function(quorate_library name)
-  cmake_parse_arguments(ARG "" "" "HEADERS" ${ARGN})
-  add_library(${name} STATIC ${ARG_UNPARSED_ARGUMENTS})
+  add_library(${name} STATIC ${ARGN})
   target_include_directories(${name} PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
-  quorate_compile_as_one(${name} ${ARG_HEADERS})
+  quorate_compile_as_one(${name})
 endfunction()
 
-# quorate_compile_as_one(TARGET [<HEADER>...]). If the target is split, the headers are precompiled with the standard ones.
 function(quorate_compile_as_one target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-  quorate_split_if_chosen(${target} ${QUORATE_STANDARD_HEADERS} ${ARGN})
 endfunction()
 
 # quorate_optimize(LEVEL TARGETS...) lowers the optimization of code that takes longer to compile than to run.

@@ -30,8 +30,7 @@ quorate_library(quorate_tools
   kv/delete_batch.cc kv/delete_output.cc kv/lock_deadline.cc kv/writes.cc
   trace/clock_offsets.cc trace/log_file.cc trace/log_index.cc trace/log_line.cc trace/run_starts.cc
   trace/logs.cc trace/merged_logs.cc trace/trace.cc
-  verify/check.cc verify/digest.cc verify/report.cc verify/row_names.cc verify/verify.cc
-  HEADERS <nlohmann/json.hpp> <quorate/client.h>)
+  verify/check.cc verify/digest.cc verify/report.cc verify/row_names.cc verify/verify.cc)
 # quorate_files: the backup file format.
 target_link_libraries(quorate_tools PUBLIC quorate_flags quorate_client quorate_diagnosis quorate_format quorate_files quorate_tls CLI11::CLI11 nlohmann_json::nlohmann_json)
 # Commands that handle many records stay optimized.

@@ -4,6 +4,5 @@ quorate_library(quorate_gateway
   health/forwarding_probe.cc
   message/message.cc message/replies.cc
   reads/local_reads.cc reads/node_reader.cc reads/prompt_confirmer.cc
-  sharing/call_timer.cc sharing/call_window.cc sharing/document.cc sharing/lanes.cc sharing/permit.cc sharing/read_confirmer.cc
-  HEADERS <nlohmann/json.hpp> <quorate/client.h>)
+  sharing/call_timer.cc sharing/call_window.cc sharing/document.cc sharing/lanes.cc sharing/permit.cc sharing/read_confirmer.cc)
 target_link_libraries(quorate_gateway PUBLIC quorate_base quorate_client quorate_format quorate_memory)

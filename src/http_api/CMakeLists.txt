@@ -7,6 +7,5 @@ quorate_library(quorate_http_api
   scan.cc scan_lines.cc transaction.cc watch.cc watch_hub.cc
   console/collector.cc console/overview.cc
   parsing/json_body.cc parsing/parameters.cc parsing/preconditions.cc parsing/range_parts.cc
-  ${CMAKE_CURRENT_BINARY_DIR}/openapi.cc
-  HEADERS <nlohmann/json.hpp> <quorate/client.h>)
+  ${CMAKE_CURRENT_BINARY_DIR}/openapi.cc)
 target_link_libraries(quorate_http_api PUBLIC quorate_diagnosis quorate_gateway)

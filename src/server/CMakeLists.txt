@@ -93,9 +93,7 @@ quorate_library(quorate_server
   tracing/gateway_call.cc tracing/resource.cc tracing/retry_after.cc tracing/span_queue.cc tracing/tracer.cc
   util/log_clock.cc util/log_output.cc util/logger.cc util/stall_meter.cc util/watchdog.cc util/worker.cc
   watch/watch_schedule.cc watch/watch_set.cc
-  ${OTLP_PB}.cc ${OTLP_PB}.h
-  HEADERS <boost/asio/io_context.hpp> <boost/asio/ip/tcp.hpp> <boost/asio/steady_timer.hpp> <boost/asio/write.hpp>
-          <client/proto/wire.pb.h> <spdlog/logger.h>)
+  ${OTLP_PB}.cc ${OTLP_PB}.h)
 target_link_libraries(quorate_server
   PUBLIC quorate_etcd_api quorate_http_api quorate_node quorate_peer_codec quorate_proto quorate_tls Boost::headers spdlog::spdlog
          prometheus-cpp::core nghttp2::nghttp2 nlohmann_json::nlohmann_json Threads::Threads
