@@ -11,7 +11,7 @@ import situations
 from cluster import Cluster
 from harness import VALID
 from processes import BIN, ROOT
-from simulation_support import SimulationTest
+from simulation_support import SimulationTest, attempt
 
 # Another build times a seed differently, so a test runs with further seeds while one of its situations is missing.
 ROUNDS = 20
@@ -90,10 +90,10 @@ class Counters(unittest.TestCase):
 
 class Coverage(SimulationTest):
     def partition_test(self, options, seed):
-        out, _ = self.harness(
-            f"test --simulate --network virtual --rate 60 --clients 10 --seed {seed} {options}", VALID
-        )
-        return json.loads((out / "results.json").read_text())["situations"]
+        words = f"test --simulate --network virtual --rate 60 --clients 10 --seed {seed} {options}"
+        done = attempt(words)
+        self.assertEqual(done.code, VALID, (words, done.checkers, done.error))
+        return done.results["situations"]
 
     def simulate(self, options, variables):
         done = subprocess.run(
