@@ -15,6 +15,7 @@ function(quorate_fuzz name)
   else()
     quorate_test(${target} COMMAND ${target} --rounds ${ARG_ROUNDS})
     set_tests_properties(${target} PROPERTIES TIMEOUT 300 WORKING_DIRECTORY ${CMAKE_BINARY_DIR}/fuzz)
+    quorate_slow_tests(${target})  # CI runs the same targets in the test `libfuzzer`, and need not compile them twice.
   endif()
 endfunction()
 

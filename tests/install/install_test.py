@@ -2,6 +2,8 @@
 
 Compiling the library takes a minute, so only the folder is built whole; of the git URL what shows that its paths are right.
 The library supports older tools than the rest of Quorate, so the folder is built with GCC 12 and the system's CMake if both are installed.
+
+Usage: install_test.py BUILD COMPILER CMAKE [installed] [as_folder] [from_git]. The default is all three ways.
 """
 import os
 import pathlib
@@ -170,10 +172,12 @@ def from_git(directory):
 
 
 def main():
+    ways = {way.__name__: way for way in (installed, as_folder, from_git)}
+    chosen = [ways[name] for name in sys.argv[4:] or ways]
     with tempfile.TemporaryDirectory() as name:
         # What was compiled in another temporary directory is the same code.
         os.environ |= {"CCACHE_BASEDIR": name, "CCACHE_NOHASHDIR": "1"}
-        for way in (installed, as_folder, from_git):
+        for way in chosen:
             directory = pathlib.Path(name) / way.__name__
             directory.mkdir()
             way(directory)

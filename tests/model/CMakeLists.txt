@@ -14,3 +14,5 @@ quorate_test(model_members COMMAND ${QUORATE_LOW_PRIORITY} $<TARGET_FILE:quorate
 quorate_test(model_leases COMMAND ${QUORATE_LOW_PRIORITY} $<TARGET_FILE:quorate-model-leases>)
 quorate_test(model_polls COMMAND ${QUORATE_LOW_PRIORITY} $<TARGET_FILE:quorate-model-polls>)
 set_tests_properties(model_members model_leases model_polls PROPERTIES TIMEOUT ${QUORATE_LOW_PRIORITY_TIMEOUT})
+# No change of the product can affect their results.
+quorate_slow_tests(model_members model_leases model_polls)

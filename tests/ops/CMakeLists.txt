@@ -1,5 +1,7 @@
-quorate_test(ops_rules COMMAND ${Python3_EXECUTABLE} -u ${CMAKE_CURRENT_SOURCE_DIR}/rules_test.py -v)
-set_tests_properties(ops_rules PROPERTIES TIMEOUT 180)
+quorate_test(ops_rules COMMAND ${Python3_EXECUTABLE} -u ${CMAKE_CURRENT_SOURCE_DIR}/rules_test.py -v Rules)
+quorate_test(ops_vanishing_series COMMAND ${Python3_EXECUTABLE} -u ${CMAKE_CURRENT_SOURCE_DIR}/rules_test.py -v VanishingSeries)
+set_tests_properties(ops_rules ops_vanishing_series PROPERTIES TIMEOUT 180)
+quorate_slow_tests(ops_vanishing_series)
 foreach(test dashboard man_pages rejection_table)
   quorate_test(ops_${test} COMMAND ${Python3_EXECUTABLE} -u ${CMAKE_CURRENT_SOURCE_DIR}/${test}_test.py -v
                NEEDS quorated quorate quorate-convert quorate-inspect)

@@ -1,4 +1,7 @@
-"""Tests the Prometheus rules with promtool. tests/integration/diagnosis/observe_test.py checks that their metrics exist."""
+"""Tests the Prometheus rules with promtool. tests/integration/diagnosis/observe_test.py checks that their metrics exist.
+
+CMakeLists.txt registers each class by name, because VanishingSeries is in the slow tier.
+"""
 
 import json
 import re
@@ -25,6 +28,15 @@ class Rules(PromtoolTest):
     def test_fire_when_they_should_and_only_then(self) -> None:
         self.promtool("test", "rules", *TESTS)
 
+    def test_every_alert_has_a_runbook_that_exists(self) -> None:
+        text = RULES.read_text(encoding="utf-8")
+        runbooks = re.findall(r"^ +runbook: (\S+)#(\S+)$", text, re.MULTILINE)
+        self.assertEqual(len(runbooks), text.count("- alert:"))
+        for page, anchor in runbooks:
+            self.assertIn(anchor, anchors(ROOT / page), page)
+
+
+class VanishingSeries(PromtoolTest):
     def test_an_alert_whose_series_disappear_is_replaced_by_one_for_the_outage(self) -> None:
         scenarios = "".join(file.read_text(encoding="utf-8") for file in TESTS if file.stem != "outage_rules_test")
         moments = firing_moments(scenarios)
@@ -35,13 +47,6 @@ class Rules(PromtoolTest):
             json.dump({"rule_files": [str(RULES)], "evaluation_interval": "1m", "tests": derive_tests(moments)}, file)
             file.flush()
             self.promtool("test", "rules", file.name)
-
-    def test_every_alert_has_a_runbook_that_exists(self) -> None:
-        text = RULES.read_text(encoding="utf-8")
-        runbooks = re.findall(r"^ +runbook: (\S+)#(\S+)$", text, re.MULTILINE)
-        self.assertEqual(len(runbooks), text.count("- alert:"))
-        for page, anchor in runbooks:
-            self.assertIn(anchor, anchors(ROOT / page), page)
 
 
 if __name__ == "__main__":

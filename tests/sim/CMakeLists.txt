@@ -28,17 +28,26 @@ function(quorate_simulation name)
   set_tests_properties(${name} PROPERTIES TIMEOUT ${QUORATE_LOW_PRIORITY_TIMEOUT} RESOURCE_LOCK simulator COST 300)
 endfunction()
 
-quorate_simulation(sim_seeds --seeds 1..300)
-quorate_simulation(sim_histories --profile histories --seeds 1..500)
-quorate_simulation(sim_members --profile members --seeds 1..1000)
-quorate_simulation(sim_leases --profile leases --seeds 1..500)
-quorate_simulation(sim_past_reads --profile past-reads --seeds 1..60)
-quorate_simulation(sim_regions --profile regions --seeds 1..20)
-quorate_simulation(sim_far_regions --profile regions --seeds 1..10 --set round-trip=280)
+# CI runs the seeds up to SAMPLE, and the slow tier continues up to LAST.
+function(quorate_sampled_simulation name sample last)
+  math(EXPR next "${sample} + 1")
+  quorate_simulation(${name} --seeds 1..${sample} ${ARGN})
+  quorate_simulation(${name}_slow --seeds ${next}..${last} ${ARGN})
+  quorate_slow_tests(${name}_slow)
+endfunction()
+
+quorate_sampled_simulation(sim_seeds 100 300)
+quorate_sampled_simulation(sim_histories 100 500 --profile histories)
+quorate_sampled_simulation(sim_members 150 1000 --profile members)
+quorate_sampled_simulation(sim_leases 100 500 --profile leases)
+quorate_sampled_simulation(sim_past_reads 15 60 --profile past-reads)
+quorate_sampled_simulation(sim_regions 5 20 --profile regions)
+quorate_sampled_simulation(sim_far_regions 3 10 --profile regions --set round-trip=280)
 quorate_simulation(sim_scripts --profile scripts --seeds 1..32)
 quorate_simulation(sim_determinism --seeds 1..20 --verify-determinism)
 quorate_simulation(sim_controls --controls)
 quorate_simulation(sim_crash_points --crash-points --seeds 1..4200)
+quorate_slow_tests(sim_crash_points)  # Half of the ordinary seeds also crash at named points.
 
 quorate_tests(unit_sim LIBRARIES quorate_simulated
               SOURCES checkers/durable_record_test.cc checkers/linearizability_test.cc direct_disk_test.cc

@@ -1,11 +1,9 @@
 #!/usr/bin/env python3
 """A cluster survives each of the operators' mistakes beside another fault, and the injected handshake does not."""
 
-import unittest
-
 from harness import INVALID, VALID
 from harness.simulation.trial import Trial
-from simulation_support import SimulationTest, attempt
+from simulation_support import SimulationTest, attempt, main, slow
 
 SEEDS = range(1, 9)  # Another build times a seed differently.
 
@@ -17,13 +15,20 @@ def simulate(faults: str, options: str) -> Trial:
 
 
 class Mistakes(SimulationTest):
-    def test_the_cluster_survives(self) -> None:
+    def assert_survives(self, options: str) -> None:
         for faults in ("copy-all@0.3-5,kill-one@2-3", "foreign-node@0.3-5,copy-one@1-4", "renumber@0.3-5,one-way@1-2"):
-            for options in ("--seed 1", "--seed 2 --secure"):
-                with self.subTest(faults=faults, options=options):
-                    done = simulate(faults, options)
-                    self.assertEqual(done.code, VALID, (done.checkers, done.error))
+            with self.subTest(faults):
+                done = simulate(faults, options)
+                self.assertEqual(done.code, VALID, (done.checkers, done.error))
 
+    def test_the_cluster_survives(self) -> None:
+        self.assert_survives("--seed 1")
+
+    @slow
+    def test_a_secure_cluster_survives(self) -> None:
+        self.assert_survives("--seed 2 --secure")
+
+    @slow
     def test_strangers_reach_the_members_on_each_network(self) -> None:
         for name, options, checker in (
             ("copy-one", "--network proxy", "nodes"),
@@ -38,4 +43,4 @@ class Mistakes(SimulationTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    main()

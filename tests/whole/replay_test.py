@@ -5,11 +5,10 @@ import html
 import os
 import re
 import subprocess
-import unittest
 from pathlib import Path
 
 from harness import INVALID, UNAVAILABLE, UNKNOWN, USAGE, VALID
-from simulation_support import RUN, SimulationTest
+from simulation_support import RUN, SimulationTest, main, slow
 
 FAILING = "test --simulate -w watch --control watch-twice --faults halves@0.5-1 --time 2 --rate 200 --seed 1"
 
@@ -36,14 +35,17 @@ class Replay(SimulationTest):
         _, [other] = self.harness(f"test --simulate --seed 4 --rate 150 {options}", VALID)
         self.assertNotEqual(self.check_replay(options), other["simulation"]["trace"])
 
+    @slow
     def test_etcd_watch(self):
         self.check_replay("-w etcd-watch -n links,power-loss --network virtual --time 6")
 
+    @slow
     def test_damaged_tables(self):
         self.check_replay(
             "-w append --network virtual --faults read-glitch@0.1-2,bad-sector@2-3,bad-blocks@3-5 --time 6"
         )
 
+    @slow
     def test_all_features(self):
         self.check_replay("-w all-features --time 12")
 
@@ -110,4 +112,4 @@ class Failures(SimulationTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    main()

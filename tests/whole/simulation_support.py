@@ -1,5 +1,6 @@
 """Helpers for the tests of the simulation."""
 
+import argparse
 import json
 import subprocess
 import sys
@@ -7,6 +8,7 @@ import tempfile
 import textwrap
 import threading
 import unittest
+from collections.abc import Callable
 from pathlib import Path
 
 from harness import HarnessError, UNAVAILABLE, command_line
@@ -14,6 +16,26 @@ from harness.simulation import conditions, launcher, trial
 from processes import ROOT
 
 RUN = [sys.executable, str(ROOT / "jepsen/run")]
+
+
+def slow(test: Callable[..., None]) -> Callable[..., None]:
+    """Moves a test method to the slow tier. Its file must call main(), and CMakeLists.txt must list it as partly slow."""
+    setattr(test, "is_slow", True)
+    return test
+
+
+def main() -> None:
+    """Like unittest.main(), but `--slow only` and `--slow omit` select one tier."""
+    parser = argparse.ArgumentParser(add_help=False, allow_abbrev=False)
+    parser.add_argument("--slow", choices=("only", "omit"))
+    options, others = parser.parse_known_args()
+
+    class TierLoader(unittest.TestLoader):
+        def getTestCaseNames(self, case):
+            names = super().getTestCaseNames(case)
+            return [name for name in names if hasattr(getattr(case, name), "is_slow") == (options.slow == "only")]
+
+    unittest.main(argv=[sys.argv[0], *others], testLoader=TierLoader() if options.slow else unittest.TestLoader())
 
 
 def attempt(words):

@@ -2,11 +2,10 @@
 """Each story reaches the situation that it exists for, and leaves a valid cluster wherever it is stopped."""
 
 import json
-import unittest
 from pathlib import Path
 
 from harness import INVALID, VALID
-from simulation_support import SimulationTest, attempt
+from simulation_support import SimulationTest, attempt, main, slow
 
 # Another build times a seed differently, so a later seed may be the one that reaches a situation.
 SEEDS = range(1, 13)
@@ -25,6 +24,16 @@ SCENES = {
     "orphan-change": (3, "configuration-replaced", ""),
     "stale-leader": (3, "read-at-deposed-leader", ""),
     "old-copy": (4, "voters-changed", ""),
+}
+# situations_test.py also runs these stories, so their scenes are in the slow tier.
+ALSO_RUN_ELSEWHERE = {
+    "crash-at-switch",
+    "bit-flips",
+    "bad-blocks",
+    "lost-replies",
+    "chase-leader",
+    "duel",
+    "orphan-change",
 }
 
 
@@ -51,11 +60,20 @@ class Stories(SimulationTest):
             )
             yield list(map(json.loads, (out / "history.jsonl").read_text().splitlines()))
 
-    def test_each_story_reaches_its_situation(self):
-        for name, (seconds, situation, options) in SCENES.items():
+    def assert_scenes_reach_their_situations(self, names):
+        for name in sorted(names):
+            seconds, situation, options = SCENES[name]
             with self.subTest(name):
                 self.assert_reaches(situation, f"{name}@0.3-{seconds}", seconds, options)
 
+    def test_the_stories_that_run_only_here_reach_their_situations(self):
+        self.assert_scenes_reach_their_situations(SCENES.keys() - ALSO_RUN_ELSEWHERE)
+
+    @slow
+    def test_the_other_stories_reach_their_situations(self):
+        self.assert_scenes_reach_their_situations(ALSO_RUN_ELSEWHERE)
+
+    @slow
     def test_a_stale_leader_exposes_unconfirmed_reads(self):
         words = (
             "test --simulate -w register --network virtual --rate 150 --clients 60 --timeout 0.5s "
@@ -64,6 +82,7 @@ class Stories(SimulationTest):
         tests = (attempt(f"{words} --seed {seed}") for seed in SEEDS)
         self.assertTrue(any(done.code == INVALID and "strong" in done.checkers for done in tests))
 
+    @slow
     def test_a_stale_leader_has_late_links_in_each_direction(self):
         missing = {(True, False), (False, True), (True, True)}
         for history in self.histories("stale-leader", 12):
@@ -78,6 +97,7 @@ class Stories(SimulationTest):
                 return
         self.fail(f"these pairs of (inward, outward) never occurred: {missing}")
 
+    @slow
     def test_repairs_meet_network_faults_and_pauses(self):
         for name, missing in ("bad-blocks", {"links", "paused"}), ("bit-flips", {"during its repair"}):
             with self.subTest(name):
@@ -126,4 +146,4 @@ class Stories(SimulationTest):
 
 
 if __name__ == "__main__":
-    unittest.main()
+    main()

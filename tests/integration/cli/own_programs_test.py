@@ -85,15 +85,6 @@ class Legality(WorkloadTest):
         ]
         self.assertEqual({kind for verdict in verdicts for kind in verdict["faults"]}, DEFAULT_FAULTS)
 
-    def test_our_checkers_accept_the_hard_shapes(self) -> None:
-        """Each seed injects one shape. No workload has more than 14 that apply."""
-        flags = ("--seeds", "14", "--faults", ",".join(sorted(HARD_SHAPES)))
-        program = f"{sys.executable} {ROOT}/tests/integration/cli/guarantee_programs.py"
-        scripts = [*map(self.workload, WORKLOADS), f"{program} http", f"{program} etcd"]
-        verdicts = [self.verdict(PASSED, script, *flags) for script in scripts]
-        verdicts.append(self.verdict(PASSED, f"{program} watch", "--faults", "broken-watch/cut,delayed-watch/long"))
-        self.assertEqual({shape for verdict in verdicts for shape in verdict["shapes"]}, HARD_SHAPES)
-
     def test_they_reject_a_stale_strong_read(self) -> None:
         done = run("illegal-faults", "bash", "-c", self.workload("register"))
         self.assertEqual(done.returncode, FAILED, done.stdout + done.stderr)
@@ -106,12 +97,6 @@ class Legality(WorkloadTest):
 
 
 class Advice(ProgramTest):
-    def test_the_short_examples(self) -> None:
-        self.assertLessEqual(set(EXPECTED), set(EXAMPLES))
-        for name in sorted(EXAMPLES.keys() - LONG_EXAMPLES):
-            with self.subTest(name):
-                self.passes_with_full_coverage(example(name))
-
     def test_the_long_examples(self) -> None:
         for name in LONG_EXAMPLES:
             with self.subTest(name):
@@ -136,6 +121,25 @@ class Advice(ProgramTest):
                 'sleep 0.3; [ "$(quorate get n)" = 3 ]'
             )
             self.verdict(PASSED, script, "--seeds", "6")
+
+
+class Thorough(WorkloadTest):
+    """These tests need hundreds of runs, so they are in the slow tier."""
+
+    def test_our_checkers_accept_the_hard_shapes(self) -> None:
+        """Each seed injects one shape. No workload has more than 14 that apply."""
+        flags = ("--seeds", "14", "--faults", ",".join(sorted(HARD_SHAPES)))
+        program = f"{sys.executable} {ROOT}/tests/integration/cli/guarantee_programs.py"
+        scripts = [*map(self.workload, WORKLOADS), f"{program} http", f"{program} etcd"]
+        verdicts = [self.verdict(PASSED, script, *flags) for script in scripts]
+        verdicts.append(self.verdict(PASSED, f"{program} watch", "--faults", "broken-watch/cut,delayed-watch/long"))
+        self.assertEqual({shape for verdict in verdicts for shape in verdict["shapes"]}, HARD_SHAPES)
+
+    def test_the_short_examples(self) -> None:
+        self.assertLessEqual(set(EXPECTED), set(EXAMPLES))
+        for name in sorted(EXAMPLES.keys() - LONG_EXAMPLES):
+            with self.subTest(name):
+                self.passes_with_full_coverage(example(name))
 
 
 class Exhaustive(WorkloadTest):
