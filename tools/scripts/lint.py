@@ -16,6 +16,7 @@ import os
 import re
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import Callable
 
@@ -152,6 +153,19 @@ CHECKS: dict[str, Callable[[Path, list[Path]], str]] = {
 }
 
 
+def run_check(tool: str, files: list[Path], required: bool) -> bool:
+    """Prints the findings, and returns whether the check has failed."""
+    try:
+        need(tool)
+        found = CHECKS[tool](ROOT, files)
+    except Skipped as reason:
+        print(f"lint: {'failed' if required else 'skipped'}: {reason}", flush=True)
+        return required
+    if found:
+        print(found, flush=True)
+    return bool(found)
+
+
 def main() -> int:
     argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter).parse_args()
     required = os.environ.get("QUORATE_REQUIRE_LINTERS") == "1"
@@ -161,18 +175,14 @@ def main() -> int:
         print(f"lint: all checks skipped: {reason}")
         return int(required)
     os.environ.setdefault("GLIBC_TUNABLES", "glibc.malloc.hugetlb=1")  # Huge pages make clang-tidy faster.
-    failed = 0
-    for tool, check in CHECKS.items():
-        try:
-            need(tool)
-            found = check(ROOT, files)
-        except Skipped as reason:
-            print(f"lint: {'failed' if required else 'skipped'}: {reason}", flush=True)
-            failed += required
-            continue
-        if found:
-            print(found, flush=True)
-            failed += 1
+    # Most of the other tools use only one core, so they run at the same time as clang-tidy.
+    *others, slowest = CHECKS
+    pool = ThreadPoolExecutor(1)
+    try:
+        runs = [pool.submit(run_check, tool, files, required) for tool in others]
+        failed = run_check(slowest, files, required) + sum(run.result() for run in runs)
+    finally:
+        pool.shutdown(cancel_futures=True)  # After Ctrl-C, no further tool starts.
     print(f"lint: {len(files)} files, {f'{failed} of {len(CHECKS)} checks failed' if failed else 'no problems found'}")
     return int(failed > 0)
 
