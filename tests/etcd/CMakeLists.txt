@@ -1,6 +1,6 @@
 # Real processes, used through the etcd port. The long checks with other programs are in judges/.
 
-set(virtual_tests cancellation corrupt_reads lagging_node lease serializable_local stages watch_restart)
+set(virtual_tests cancellation corrupt_reads lagging_node lease renewal_batch serializable_local stages watch_restart)
 
 quorate_test_needs(etcd_port_checkers PROGRAMS ${QUORATE_HARNESS_PROGRAMS})
 quorate_test_needs(etcd_port_convert PROGRAMS quorate-convert quorate-inspect)
