@@ -6,7 +6,8 @@
 namespace quorate {
 
 // Prints the condition, the reason and the place to stderr, then aborts. Never returns.
-[[noreturn]] void AssertFailed(const char* condition, const char* why, const char* file, int line);
+[[noreturn, gnu::cold]] void AssertFailed(const char* condition, const char* why, const char* file,
+                                          int line);
 
 }  // namespace quorate
 

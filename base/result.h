@@ -36,13 +36,13 @@ template <typename T>
 using Result = tl::expected<T, Error>;
 using Status = Result<void>;
 
-inline tl::unexpected<Error> Fail(ErrorCode code, std::string message) {
+[[gnu::cold]] inline tl::unexpected<Error> Fail(ErrorCode code, std::string message) {
   return tl::make_unexpected(Error{code, std::move(message)});
 }
 
 // Passes the error of one result on as another's: `if (!size) return Forward(size);`
 template <typename T>
-tl::unexpected<Error> Forward(const Result<T>& failed) {
+[[gnu::cold]] tl::unexpected<Error> Forward(const Result<T>& failed) {
   return tl::make_unexpected(failed.error());
 }
 

@@ -38,11 +38,11 @@ Error DeadlineError(const Call& call, const NodeTable& nodes,
 std::string RouteAdvice(const Call& call, const NodeTable& nodes);
 
 // Runs the handler of a call that cannot reach a loop.
-void FailUnsubmitted(Call& call, Error error);
+[[gnu::cold]] void FailUnsubmitted(Call& call, Error error);
 
 Error ClosedBeforeReplyError(bool maybe_applied);
 
 // Calls the handler, whatever the type of its result.
-void DeliverError(AnyHandler& handler, Error error);
+[[gnu::cold]] void DeliverError(AnyHandler& handler, Error error);
 
 }  // namespace quorate::internal

@@ -14,8 +14,8 @@
 
 namespace quorate::internal {
 
-inline Error MakeError(ErrorCode code, ErrorClass error_class, std::string detail,
-                       std::uint64_t have = 0, std::uint64_t want = 0) {
+[[gnu::cold]] inline Error MakeError(ErrorCode code, ErrorClass error_class, std::string detail,
+                                     std::uint64_t have = 0, std::uint64_t want = 0) {
   Error error;
   error.code = code;
   error.error_class = error_class;

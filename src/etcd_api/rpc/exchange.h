@@ -107,8 +107,8 @@ struct Exchange {
   // Each of these ends the call.
   void Reply(const google::protobuf::MessageLite& response) const;
   void Reply(Pieces response) const;
-  void Fail(const Status& status) const;
-  void Fail(const Error& error) const;
+  [[gnu::cold]] void Fail(const Status& status) const;
+  [[gnu::cold]] void Fail(const Error& error) const;
 };
 
 using ExchangePtr = std::shared_ptr<const Exchange>;

@@ -45,7 +45,7 @@ struct Status {
 };
 
 // An error that etcd defines. The message is "etcdserver: " followed by `text`.
-inline Status EtcdError(Code code, std::string_view text, std::string detail = {}) {
+[[gnu::cold]] inline Status EtcdError(Code code, std::string_view text, std::string detail = {}) {
   return {code, std::string("etcdserver: ").append(text), std::move(detail)};
 }
 
@@ -61,7 +61,7 @@ Status InvalidTokenStatus(std::string detail = {});
 Status WrongPasswordStatus(std::string detail = {});
 
 // An error for which etcd has no text.
-inline Status OwnError(Code code, std::string_view text) {
+[[gnu::cold]] inline Status OwnError(Code code, std::string_view text) {
   return {code, std::string("quorate: ").append(text)};
 }
 

@@ -50,9 +50,10 @@ using ErrorDetails = std::variant<std::monostate, OverLimit, NotCaughtUp, Histor
                                   LastWrite, SessionSequence, FreeSpace, BelowFloor>;
 
 // `message` tells a person what is wrong and what to do.
-wire::Error MakeError(wire::Code code, std::string message, const ErrorDetails& details = {});
-wire::Error MakeError(wire::Code code, wire::Cause cause, std::string message,
-                      const ErrorDetails& details = {});
+[[gnu::cold]] wire::Error MakeError(wire::Code code, std::string message,
+                                    const ErrorDetails& details = {});
+[[gnu::cold]] wire::Error MakeError(wire::Code code, wire::Cause cause, std::string message,
+                                    const ErrorDetails& details = {});
 
 // Tells the client not to repeat the request at this node, because its database is corrupt.
 void BlameCorruption(wire::Error& error);

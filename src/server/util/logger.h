@@ -80,9 +80,9 @@ class Logger {
 
   void Debug(std::string_view message, Fields fields = {}) const;
   void Info(std::string_view message, Fields fields = {}) const;
-  void Warn(std::string_view message, Fields fields = {}) const;
-  void Warn(std::string_view message, std::span<const Field> fields) const;
-  void Error(std::string_view message, Fields fields = {}) const;
+  [[gnu::cold]] void Warn(std::string_view message, Fields fields = {}) const;
+  [[gnu::cold]] void Warn(std::string_view message, std::span<const Field> fields) const;
+  [[gnu::cold]] void Error(std::string_view message, Fields fields = {}) const;
   // Logs a line that ends with a mark.
   void LogWithMark(spdlog::level::level_enum level, std::string_view message, Fields fields) const;
   // How many lines were logged other than with LogWithMark(), and how often a file was opened.
