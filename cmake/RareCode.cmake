@@ -21,7 +21,7 @@ function(quorate_split_rare_code library)
   quorate_compile_as_one(${library}_rare)
   quorate_optimize(g ${library}_rare)
 
-  # The two call each other. If they are split, each has an object per folder, and the linker needs several passes.
+  # The two call each other. If they have several objects, the linker needs several passes.
   target_link_libraries(${library} INTERFACE ${library}_rare)
   target_link_libraries(${library}_rare INTERFACE ${library})
   set_property(TARGET ${library} PROPERTY LINK_INTERFACE_MULTIPLICITY 5)

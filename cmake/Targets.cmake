@@ -14,6 +14,24 @@ function(quorate_compile_as_one target)
   set_target_properties(${target} PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 endfunction()
 
+# quorate_separate_unit(TARGET NAME PATTERN...) compiles the sources whose paths start with one of the regular expressions as a
+# second file. On a machine with many cores, the longest unit sets the time of the build. Each further unit costs about 5 s for
+# its headers, and the compiler cannot inline across units, so the two parts should rarely call each other.
+function(quorate_separate_unit target name)
+  list(JOIN ARGN | pattern)
+  get_target_property(folder ${target} SOURCE_DIR)
+  get_target_property(sources ${target} SOURCES)
+  set_target_properties(${target} PROPERTIES UNITY_BUILD_MODE GROUP)
+  foreach(source IN LISTS sources)
+    set(unit main)
+    if(source MATCHES "^(${pattern})")
+      set(unit ${name})
+    endif()
+    cmake_path(ABSOLUTE_PATH source BASE_DIRECTORY ${folder})
+    set_property(SOURCE ${source} TARGET_DIRECTORY ${target} PROPERTY UNITY_GROUP ${unit})
+  endforeach()
+endfunction()
+
 # quorate_optimize(LEVEL TARGETS...) lowers the optimization of code that takes longer to compile than to run.
 # _FORTIFY_SOURCE, which some toolchains define, requires optimization.
 function(quorate_optimize level)

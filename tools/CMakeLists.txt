@@ -35,7 +35,9 @@ quorate_library(quorate_tools
 target_link_libraries(quorate_tools PUBLIC quorate_flags quorate_client quorate_diagnosis quorate_format quorate_files quorate_tls CLI11::CLI11 nlohmann_json::nlohmann_json)
 # Commands that handle many records stay optimized.
 quorate_split_rare_code(quorate_tools auth/ backup/ cluster/ completion doctor/ export/salvage foreign_usage trace/ verify/
-                        "kv/(change_command|child|delete_|descendants|elect|explain|get|history|lease|lock|supervised|txn|writes)")
+                        "common/(certificate_warning|cluster_id|credential_files|list_states|node|plaintext_sign_in|read_arguments|settings)"
+                        "kv/(change_command|child|deferred|delete_|descendants|elect|explain|get|group_kill|history|lease|lock|range_text)"
+                        "kv/(supervised|transaction_text|txn|writes)" import/report)
 
 # `quorate test`.
 quorate_library(quorate_app_test

@@ -16,7 +16,6 @@ add_custom_command(
 add_library(quorate_proto STATIC duplicate_keys.cc field_counts.cc frame.cc trace_context.cc ${WIRE_PB})
 # In one file, the parser of a message can inline the parsers of its fields.
 set_target_properties(quorate_proto PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-set_source_files_properties(duplicate_keys.cc field_counts.cc frame.cc trace_context.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 target_compile_features(quorate_proto PUBLIC cxx_std_20)
 target_include_directories(quorate_proto PUBLIC $<BUILD_INTERFACE:${QUORATE_SOURCES}>)
 target_include_directories(quorate_proto SYSTEM PUBLIC $<BUILD_INTERFACE:${QUORATE_GENERATED}>)

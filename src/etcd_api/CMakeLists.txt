@@ -39,3 +39,5 @@ quorate_library(quorate_etcd_api
   watch/fetcher.cc watch/other_members.cc watch/page_memory.cc watch/responder.cc watch/service.cc watch/staleness.cc watch/stream.cc)
 target_link_libraries(quorate_etcd_api PUBLIC quorate_sorter quorate_etcd_access quorate_etcd_json quorate_etcd_proto quorate_gateway
                       PRIVATE quorate_etcd_stored quorate_proto quorate_tls)
+quorate_split_rare_code(quorate_etcd_api auth/policy_ cluster/ dev_history health_watch probes scrapes unimplemented
+                        "snapshot/(backup_ending|jobs|service|store_call)")

@@ -12,5 +12,5 @@ quorate_library(quorate_node
   snapshot/snapshot_sender.cc snapshot/snapshot_taker.cc
   write/timeline.cc write/write_path.cc)
 target_link_libraries(quorate_node PUBLIC quorate_files quorate_log quorate_state PRIVATE quorate_proto)
-# These files need RocksDB. Separate objects let the simulator link without it.
-set_source_files_properties(recovery/force_new_cluster.cc recovery/restore.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
+# These files need RocksDB. A separate object lets the simulator link without it.
+quorate_separate_unit(quorate_node rocksdb "recovery/(force_new_cluster|restore)")

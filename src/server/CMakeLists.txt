@@ -98,15 +98,18 @@ target_link_libraries(quorate_server
   PUBLIC quorate_etcd_api quorate_http_api quorate_node quorate_peer_codec quorate_proto quorate_tls Boost::headers spdlog::spdlog
          prometheus-cpp::core nghttp2::nghttp2 nlohmann_json::nlohmann_json Threads::Threads
   PRIVATE quorate_flags quorate_page)
-quorate_split_rare_code(quorate_server config/ leader_transfer/ lifecycle/ "serve\\.cc" startup/ "metrics/.*famil"
-                        "status/(certificate_report|key_count_worker|replica_verifier|restart_log|role_reporter|stats_history)"
-                        "peer/(admission|clock_reporter|handshake|strangers)" "tracing/(collector_url|otlp_exporter|retry_after)")
+quorate_split_rare_code(quorate_server
+  config/ leader_transfer/ lifecycle/ "serve\\.cc" sessions/ startup/ auth/password_checker http/overview_feed
+  "metrics/(.*famil|metrics_page)" "net/(client_certificates|descriptor_shortage|own_socket)"
+  "peer/(admission|clock_reporter|etcd_urls|handshake|recorded_address|strangers)" "protocol/member(_list|ship_errors)"
+  "service/(access|leader_transfer|members|observe|salvage|session|snapshot)_handler"
+  "status/(certificate_report|gateway_sampler|key_count_worker|replica_verifier|restart_log|role_reporter|stats_history)"
+  "tracing/(collector_url|otlp_exporter|resource|retry_after)")
+quorate_separate_unit(quorate_server transports etcd/ http/ http2/ net/ peer)
 add_dependencies(quorate_server_rare server_proto_headers)
 
 add_executable(quorated main.cc)
+quorate_optimize(g quorated)
 quorate_use_jemalloc(quorated)
-# cmake/RareCode.cmake explains the order.
-target_link_libraries(quorated PRIVATE
-  quorate_server quorate_etcd_api quorate_etcd_json quorate_etcd_proto quorate_gateway quorate_http_api quorate_format quorate_client quorate_tls
-  quorate_peer_codec quorate_node quorate_state quorate_commands quorate_log quorate_files quorate_raft quorate_proto
-  quorate_memory quorate_base RocksDB::rocksdb)
+target_link_libraries(quorated PRIVATE quorate_server)
+quorate_prefer_optimized_templates(quorated)

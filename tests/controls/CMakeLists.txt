@@ -8,7 +8,7 @@ set(own_objects ${PROJECT_SOURCE_DIR}/storage/state/db/state_reader.cc ${PROJECT
 target_sources(quorated-controls PRIVATE ${own_objects})
 # The other libraries take long to compile, so each is compiled again only if one of its .cc files has an injected bug.
 foreach(library quorate_state quorate_memory quorate_gateway quorate_http_api quorate_etcd_access quorate_etcd_json quorate_etcd_api
-                quorate_peer_codec quorate_server quorate_server_rare)
+                quorate_etcd_api_rare quorate_peer_codec quorate_server quorate_server_rare)
   get_target_property(folder ${library} SOURCE_DIR)
   get_target_property(sources ${library} SOURCES)
   list(FILTER sources INCLUDE REGEX "\\.cc$")
