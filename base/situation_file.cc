@@ -37,7 +37,7 @@ void CountInSlot(const char* name) {
 std::span<SituationSlot> MapSlots(const char* path) {
   const int file = open(path, O_RDWR | O_CLOEXEC);
   if (file < 0) return {};
-  struct stat status {};
+  struct stat status{};
   const std::size_t bytes =
       fstat(file, &status) == 0 ? static_cast<std::size_t>(status.st_size) : 0;
   void* const mapped = mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_SHARED, file, 0);

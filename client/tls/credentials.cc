@@ -194,7 +194,7 @@ ReloadableCredentials::Stamps ReloadableCredentials::StampsOf(const Files& files
   Stamps stamps;
   std::size_t next = 0;
   for (const std::string* file : {&files.ca, &files.certificate, &files.key}) {
-    struct stat found {};
+    struct stat found{};
     if (!file->empty() && ::stat(file->c_str(), &found) == 0) {
       stamps[next] = {found.st_ino, found.st_size,
                       std::int64_t{found.st_ctim.tv_sec} * 1'000'000'000 + found.st_ctim.tv_nsec};

@@ -15,7 +15,7 @@ inline constexpr std::int64_t kMaxPemFileBytes = 8 << 20;
 
 // A file that cannot be read passes, because loading it reports that.
 inline Validation<> ValidatePemSize(const std::string& path) {
-  struct stat found {};
+  struct stat found{};
   if (::stat(path.c_str(), &found) != 0 || found.st_size <= kMaxPemFileBytes) return {};
   return tl::make_unexpected("the file is too large: a PEM file is limited to " +
                              std::to_string(kMaxPemFileBytes >> 20) + " MiB");

@@ -36,7 +36,7 @@ std::string_view IgnoredPart(const History& history, const Operation& op) {
 
 // Whether the operations that `counts` accepts have more than one value of `field`.
 template <typename Predicate>
-bool Varies(const History& history, Value Operation::*field, Predicate counts) {
+bool Varies(const History& history, Value Operation::* field, Predicate counts) {
   const auto first = std::ranges::find_if(history.operations, counts);
   return std::any_of(first, history.operations.end(), [&](const Operation& op) {
     return counts(op) && op.*field != (*first).*field;

@@ -32,7 +32,7 @@ Order* const kOrder = MapOrder<Order>("QUORATE_READ_FAULT");
 bool IsSelected(int file, off_t offset, std::size_t size) {
   if (kOrder->inode == 0) return ::fnmatch(kTables, PathOf(file).c_str(), FNM_EXTMATCH) == 0;
   if (kOrder->offset < offset || kOrder->offset >= offset + static_cast<off_t>(size)) return false;
-  struct stat status {};
+  struct stat status{};
   return ::fstat(file, &status) == 0 && status.st_dev == kOrder->device &&
          status.st_ino == kOrder->inode;
 }

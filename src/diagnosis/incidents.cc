@@ -283,11 +283,13 @@ void DropEarlySignsOfLoss(const Findings& current, Incidents& incidents) {
   std::erase_if(incidents, [&](const Incident& sign) {
     if (sign.kind != Kind::kFullLink && sign.kind != Kind::kLossyLink) return false;
     return sign.duration < kMeasuringTime &&
-           std::ranges::any_of(causes, [&](const Incident& cause) {
-             return cause.kind == Kind::kLossyLink && cause.duration > sign.duration &&
-                    std::ranges::includes(cause.nodes, sign.nodes) &&
-                    PeriodOf(cause).IsNear(PeriodOf(sign), kMeasuringTime.count());
-           });
+           std::ranges::any_of(
+               causes,
+               [&](const Incident& cause) {
+                 return cause.kind == Kind::kLossyLink && cause.duration > sign.duration &&
+                        std::ranges::includes(cause.nodes, sign.nodes) &&
+                        PeriodOf(cause).IsNear(PeriodOf(sign), kMeasuringTime.count());
+               });
   });
 }
 

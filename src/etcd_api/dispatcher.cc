@@ -85,8 +85,8 @@ Dispatcher::Dispatcher(const Node& node, std::size_t max_clients, CallCounters& 
       lanes_(node.loop, clients_->NewReadConfirmer()),
       reads_(node.readers, clients_->NewReadConfirmer()) {
   AddKvMethods(node, methods_);
-  drain_watches_ = AddWatchMethods(
-      node, counters, [this] { return monitor_.HasLostLeader(); }, methods_);
+  drain_watches_ =
+      AddWatchMethods(node, counters, [this] { return monitor_.HasLostLeader(); }, methods_);
   AddLeaseMethods(node, methods_);
   AddClusterMethods(node, methods_);
   AddSnapshotMethods(node, methods_);

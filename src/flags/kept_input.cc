@@ -40,7 +40,7 @@ bool IsMemoryFile(const std::string& target, const std::string& name_prefix) {
 }
 
 bool IsReadOnce(const std::string& path) {
-  struct stat info {};
+  struct stat info{};
   return path == "-" ||
          (stat(path.c_str(), &info) == 0 && (S_ISFIFO(info.st_mode) || S_ISCHR(info.st_mode)));
 }

@@ -25,7 +25,7 @@ bool SetNoCow(int directory) {
 }  // namespace
 
 bool DisableCopyOnWrite(const std::string& directory) {
-  struct statfs system {};
+  struct statfs system{};
   if (::statfs(directory.c_str(), &system) != 0) return true;  // the first write reports the error
   const auto type = static_cast<unsigned>(system.f_type);
   if (type == kZfs || type == kBcachefs) return false;

@@ -51,7 +51,7 @@ int TransferAll(Transfer transfer, int fd, std::span<char> bytes, std::uint64_t 
 }  // namespace
 
 std::unique_ptr<DirectFile> DirectFile::Reopen(int fd) {
-  struct stat status {};
+  struct stat status{};
   if (::fstat(fd, &status) != 0) return nullptr;
   const auto size = static_cast<std::uint64_t>(status.st_size);
   if (size == 0 || PageBegin(size) != size) return nullptr;

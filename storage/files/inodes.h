@@ -16,7 +16,7 @@ inline bool LacksInodes(const std::string& directory) {
   constexpr std::uint64_t kMinFreeInodes = 8;
   // XFS and ZFS allocate inodes from the free space, and so report none when they are full.
   constexpr std::uint64_t kMinFreeBytes = 1 << 20;
-  struct statvfs status {};
+  struct statvfs status{};
   return ::statvfs(directory.c_str(), &status) == 0 && status.f_files > 0 &&
          status.f_favail < kMinFreeInodes &&
          std::uint64_t{status.f_bavail} * status.f_frsize >= kMinFreeBytes;

@@ -41,7 +41,7 @@ Status CopyStdin(int copy) {
 
 Result<std::unique_ptr<File>> OpenInput(FileSystem& files, const std::string& path) {
   if (path != "-") return files.Open(path, OpenMode::kReadOnly);
-  struct stat info {};
+  struct stat info{};
   if (::fstat(STDIN_FILENO, &info) == 0 && S_ISREG(info.st_mode)) {
     return files.Open(PathOf(STDIN_FILENO), OpenMode::kReadOnly);
   }

@@ -9,14 +9,14 @@ using boost::asio::use_future;
 
 // No overload may make these spellings ambiguous.
 template <typename C>
-constexpr bool kBracesStillWork = requires(C& client, const Compare& compare,
-                                           const Change& change) {
-  std::mem_fn(&C::Execute);
-  { client.Execute({}) } -> std::same_as<Result<TransactionReply>>;
-  { client.Execute({.then = {change}}) } -> std::same_as<Result<TransactionReply>>;
-  { client.Execute({{compare}, {change}}, {}) } -> std::same_as<Result<TransactionReply>>;
-  { client.AsyncExecute({}, use_future).get() } -> std::same_as<Result<TransactionReply>>;
-};
+constexpr bool kBracesStillWork =
+    requires(C& client, const Compare& compare, const Change& change) {
+      std::mem_fn(&C::Execute);
+      { client.Execute({}) } -> std::same_as<Result<TransactionReply>>;
+      { client.Execute({.then = {change}}) } -> std::same_as<Result<TransactionReply>>;
+      { client.Execute({{compare}, {change}}, {}) } -> std::same_as<Result<TransactionReply>>;
+      { client.AsyncExecute({}, use_future).get() } -> std::same_as<Result<TransactionReply>>;
+    };
 static_assert(kBracesStillWork<Client>);
 static_assert(std::is_base_of_v<AsyncCalls, Client>);
 

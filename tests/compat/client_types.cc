@@ -311,12 +311,13 @@ Own operator<<(std::ostream& out, const quorate::Error& error);
 template <typename Stream>
 Own operator<<(Stream& out, const quorate::Level& level);
 template <typename T>
-requires std::is_enum_v<T> Own operator<<(std::ostream& out, T value);
+  requires std::is_enum_v<T>
+Own operator<<(std::ostream& out, T value);
 
 template <typename T>
 constexpr bool kUsesOwn =
-    std::is_same_v<Own, decltype(std::declval<std::ostream&>() << std::declval<T&>())>&&
-        std::is_same_v<Own, decltype(std::declval<std::ostringstream&>() << std::declval<T&>())>;
+    std::is_same_v<Own, decltype(std::declval<std::ostream&>() << std::declval<T&>())> &&
+    std::is_same_v<Own, decltype(std::declval<std::ostringstream&>() << std::declval<T&>())>;
 static_assert(kUsesOwn<quorate::Error> && kUsesOwn<quorate::Level> && kUsesOwn<quorate::ErrorCode>);
 
 }  // namespace compat_printing

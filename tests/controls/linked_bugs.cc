@@ -25,7 +25,7 @@ int RealSync(int fd) asm("__real_fsync");
 int WrappedSync(int fd) asm("__wrap_fsync");
 
 int WrappedSync(int fd) {
-  struct stat status {};
+  struct stat status{};
   return skips_directory_syncs && ::fstat(fd, &status) == 0 && S_ISDIR(status.st_mode)
              ? 0
              : RealSync(fd);

@@ -73,9 +73,8 @@ void CheckTimeouts() {
   Check("LeaseKeeperOptions::timeout", kTimeout, [&](Time time) {
     return Outcome(client.KeepLeaseAlive(client.GrantLease(1h).value().id, {.timeout = time}));
   });
-  Check("Rung::within", kStepTimeout, [&](Time time) {
-    return Outcome(client.Get("key", {.sla = {{kStrong, time}}}));
-  });
+  Check("Rung::within", kStepTimeout,
+        [&](Time time) { return Outcome(client.Get("key", {.sla = {{kStrong, time}}})); });
 }
 
 void CheckWaits() {

@@ -80,18 +80,16 @@ void World::TimeEveryLevel(const LatencyLimits& limits) {
     TimeReads("bounded", [&](raft::NodeId id) {
       return TimedRead{{.max_age = limits.ProvenAge(id), .on_unmet = OnUnmet::kRefuse}, local};
     });
-    TimeReads("eventual", [&](raft::NodeId) {
-      return TimedRead{{.on_unmet = OnUnmet::kRefuse}, local};
-    });
+    TimeReads("eventual",
+              [&](raft::NodeId) { return TimedRead{{.on_unmet = OnUnmet::kRefuse}, local}; });
   }
   // Clients have no delay of their own, so the token overtakes the news of its commit.
   Client& writer = *clients_.front();
   writer.RunOnce(OperationKind::kPut, limits.leader, plan_.clients.deadline, {});
   while (!writer.idle()) events_.RunNext(SimTime::max());
   const ReadNeed own_write{.min_index = writer.token().index, .min_term = writer.token().term};
-  TimeReads("session", [&](raft::NodeId id) {
-    return TimedRead{own_write, limits.SessionRead(id)};
-  });
+  TimeReads("session",
+            [&](raft::NodeId id) { return TimedRead{own_write, limits.SessionRead(id)}; });
 }
 
 // Sends one read to every node at the same moment, and waits for the replies.

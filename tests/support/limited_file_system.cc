@@ -38,7 +38,7 @@ int sync_file_range(int file, off_t offset, off_t bytes, unsigned flags) {
 }
 
 int rename(const char* from, const char* to) noexcept {
-  struct stat status {};
+  struct stat status{};
   const bool directory = ::stat(from, &status) == 0 && S_ISDIR(status.st_mode);
   return CallUnless(directory ? "FAIL_RENAME_DIRECTORY" : "QUORATE_FAIL_RENAME_FILE", "rename",
                     from, to);

@@ -13,8 +13,8 @@ namespace {
 
 // The previous holder removes the file for which the others are waiting.
 bool IsStillAtPath(int descriptor, const std::string& path) {
-  struct stat opened {};
-  struct stat named {};
+  struct stat opened{};
+  struct stat named{};
   return ::fstat(descriptor, &opened) == 0 && ::stat(path.c_str(), &named) == 0 &&
          opened.st_ino == named.st_ino;
 }

@@ -45,7 +45,7 @@ Parsed<std::string> FindFileToReplace(const std::string& path) {
 }
 
 void InheritPermissions(const std::string& path, const std::string& replacement) {
-  struct stat old {};
+  struct stat old{};
   if (::stat(path.c_str(), &old) != 0) return;
   const int descriptor = ::open(replacement.c_str(), O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
   if (descriptor < 0 || !CopyPermissions(path, old, descriptor)) {

@@ -14,7 +14,7 @@ void RecordJobControl(int number) {
 
 void SetJobControlHandler(void (*handler)(int)) {
   for (const int number : {SIGCONT, SIGTSTP}) {
-    struct sigaction action {};
+    struct sigaction action{};
     ::sigaction(number, nullptr, &action);
     if (action.sa_handler == SIG_IGN) continue;
     action.sa_handler = handler;

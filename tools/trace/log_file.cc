@@ -52,7 +52,7 @@ LogFile::LogFile(std::string path, Handle file, std::uint64_t size)
 
 tl::expected<LogFile, std::string> LogFile::Open(const std::string& path) {
   Handle file(std::fopen(path.c_str(), "r"));
-  struct stat status {};
+  struct stat status{};
   if (file == nullptr || fstat(fileno(file.get()), &status) != 0) {
     return tl::make_unexpected(path + " cannot be read: " + std::generic_category().message(errno));
   }

@@ -19,8 +19,9 @@ struct AnyDerived : Text {};
 // A class that converts to any kind of string, such as a JSON value, needs no constructor below.
 // Both ways would be ambiguous.
 template <typename T, typename Text>
-concept ObjectConvertibleTo = std::is_class_v<std::remove_reference_t<T>> &&
-    std::is_convertible_v<T, Text> && !std::is_convertible_v<T, AnyDerived<Text>>;
+concept ObjectConvertibleTo =
+    std::is_class_v<std::remove_reference_t<T>> && std::is_convertible_v<T, Text> &&
+    !std::is_convertible_v<T, AnyDerived<Text>>;
 
 // std::string would take a number as one character.
 template <typename T>

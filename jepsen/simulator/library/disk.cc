@@ -22,7 +22,7 @@ constexpr Time kMaxSlowSyncTime = 50ms;
 constexpr Time kHangPollInterval = 1ms;
 
 struct stat StatusOf(int fd) {
-  struct stat status {};
+  struct stat status{};
   Syscall(SYS_fstat, fd, &status);
   return status;
 }

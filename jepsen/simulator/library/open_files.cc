@@ -109,7 +109,7 @@ void ForgetDescriptors() {
 }
 
 bool IsKernelPipe(int fd) {
-  struct stat status {};
+  struct stat status{};
   return Syscall(SYS_fstat, fd, &status) == 0 &&
          (S_ISFIFO(status.st_mode) || S_ISSOCK(status.st_mode));
 }

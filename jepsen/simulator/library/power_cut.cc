@@ -21,7 +21,7 @@ namespace fs = std::filesystem;
 constexpr std::int64_t kSectorBytes = 512;
 
 std::uint64_t InodeOf(const fs::path& path) {
-  struct stat status {};
+  struct stat status{};
   return Syscall(SYS_stat, path.c_str(), &status) == 0 ? status.st_ino : 0;
 }
 

@@ -72,8 +72,9 @@ constexpr std::array kParameters = std::to_array<Parameter>({
     {"to", [](auto& out, const auto& text) { return out.to = text, std::string(); }},
     {"yes", [](auto& out, const auto& text) { return ReadSwitch(out.yes, text); }},
     {"limit",
-     [](auto& out,
-        const auto& text) { return Take(ParseInteger<std::uint64_t>(text, 1), out.limit); }},
+     [](auto& out, const auto& text) {
+       return Take(ParseInteger<std::uint64_t>(text, 1), out.limit);
+     }},
     {"count", [](auto& out, const auto& text) { return ReadSwitch(out.count, text); }},
     {"keys-only", [](auto& out, const auto& text) { return ReadSwitch(out.keys_only, text); }},
     {"descending", [](auto& out, const auto& text) { return ReadSwitch(out.descending, text); }},

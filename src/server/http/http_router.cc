@@ -214,9 +214,8 @@ gateway::RenderDocument HttpRouter::MetricsRenderer(std::size_t thread,
   return [this, thread, account = request.account, usage = request.usage](HttpReplyCallback done) {
     Shared::Deliver send = [&lanes = apis_[thread]->lanes(), account, usage,
                             done = std::move(done)](const Shared::Page& page) {
-      lanes.Convert({account, usage}, page->body.size(), [page, done] {
-        done({page->status, page->content_type, page->body});
-      });
+      lanes.Convert({account, usage}, page->body.size(),
+                    [page, done] { done({page->status, page->content_type, page->body}); });
     };
     auto send_back = [&io = server_.io(thread),
                       send = std::move(send)](const Shared::Page& page) mutable {

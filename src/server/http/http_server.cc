@@ -30,9 +30,8 @@ boost::asio::ip::tcp::socket MoveSocket(boost::asio::ip::tcp::socket socket,
 
 HttpServer::HttpServer(HttpCallbacks callbacks, std::size_t threads, const HttpLoad& load,
                        const Logger& log, HttpProfile profile)
-    : settings_{.callbacks = std::move(callbacks),
-                .profile = std::move(profile),
-                .threads = threads},
+    : settings_{
+          .callbacks = std::move(callbacks), .profile = std::move(profile), .threads = threads},
       pending_(threads) {
   for (std::size_t number = 0; number < threads; ++number) {
     threads_.push_back(std::make_unique<HttpThread>(number, settings_, table_, load, log));

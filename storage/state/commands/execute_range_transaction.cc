@@ -315,7 +315,7 @@ Checked<> RangeExecution::ApplyDistinctPuts(const wire::RangeTransaction& transa
   }
   result.set_succeeded(true);
   result.mutable_results()->Reserve(transaction.then_size());
-  for (int at = 0; StagedWrite & write : writes) {
+  for (int at = 0; StagedWrite& write : writes) {
     Commit(transaction.then(at++).put().key(), write);
     write.previous.reset();
     result.add_results();

@@ -75,7 +75,7 @@ TEST_F(LogOnDisk, ASegmentPreparedInAHurryIsAllocatedAndZeroed) {
   const auto file =
       PrepareSegment(*files_, directory_, kBytes, [](std::uint64_t) { return false; }).value();
   EXPECT_TRUE(file->Read(0, 2 * kBytes).value() == std::string(kBytes, '\0'));
-  struct stat status {};
+  struct stat status{};
   ASSERT_EQ(::stat((directory_ + "/prepared.tmp").c_str(), &status), 0);
   EXPECT_GE(static_cast<std::uint64_t>(status.st_blocks) * 512, kBytes);
 }

@@ -177,8 +177,7 @@ TEST_F(OneNode, UpdateKeepsTheLease) {
   const std::uint64_t lease = client.GrantLease(hours(1)).value().id;
   const auto lease_after = [&](const UpdateOptions& options) {
     EXPECT_TRUE(client.Put("k", "1", {.lease = lease}));
-    EXPECT_TRUE(client.Update(
-        "k", [](const auto& /*old*/) { return "2"; }, options));
+    EXPECT_TRUE(client.Update("k", [](const auto& /*old*/) { return "2"; }, options));
     return client.Get("k").value().lease;
   };
   EXPECT_EQ(lease_after({}), lease);

@@ -27,7 +27,7 @@ RepairPolicy::Input Voters(std::string_view letters) {
 }
 
 // The number of seconds in one hour in which the decision is made.
-int Count(const RepairPolicy::Input& input, bool RepairPolicy::Decision::*decision) {
+int Count(const RepairPolicy::Input& input, bool RepairPolicy::Decision::* decision) {
   RepairPolicy policy;
   int count = 0;
   for (std::chrono::seconds now{0}; now < std::chrono::hours(1); ++now) {

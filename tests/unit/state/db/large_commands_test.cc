@@ -214,13 +214,11 @@ TEST(RetainedLayers, ScansAndReplicaChecksHaveSeparateLimits) {
     layers->DropFrozen();
   };
   const MemtableLayers::View scan(layers, [] {});
-  const MemtableLayers::View older_check(
-      layers, [] {}, Lifetime::kCheck);
+  const MemtableLayers::View older_check(layers, [] {}, Lifetime::kCheck);
   write_and_flush(1);
   EXPECT_FALSE(scan.stack());
   EXPECT_TRUE(older_check.stack());
-  const MemtableLayers::View newer_check(
-      layers, [] {}, Lifetime::kCheck);
+  const MemtableLayers::View newer_check(layers, [] {}, Lifetime::kCheck);
   write_and_flush(2);
   EXPECT_FALSE(older_check.stack());
   EXPECT_TRUE(newer_check.stack());

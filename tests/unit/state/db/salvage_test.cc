@@ -109,7 +109,7 @@ TEST_F(SalvageTest, SavesExactlyTheReadableKeysWhereverATableIsDamaged) {
   for (const Path& table : Tables()) {
     const std::uintmax_t size = file_size(table);
     // The small blocks, such as the index, are at the end.
-    for (std::uintmax_t at = 0; at<size; at += size - at> 3'000 ? 1'000U : 60U) {
+    for (std::uintmax_t at = 0; at < size; at += size - at > 3'000 ? 1'000U : 60U) {
       SCOPED_TRACE(table.string() + " at " + std::to_string(at));
       Flip(table, at);
       lost += Check(*view) + Check(*view, {KeyOf(70), KeyOf(90)});
