@@ -316,50 +316,5 @@ class UnityBuild(Project):
         self.assertIn("unknown type name", self.check())
 
 
-class PrecompiledHeaders(Project):
-    """Two units share a bundle of one system header, which only the first includes."""
-
-    def setUp(self):
-        super().setUp()
-        self.need(lint_tidy.CLANG_TIDY)
-        self.enterContext(mock.patch("lint_tidy.MIN_UNITS", 2))
-        self.enterContext(mock.patch("lint_headers.BUNDLES", [((), ["system.h"])]))
-        self.write("../system/system.h", "#pragma once\nstruct Name {};\n")
-        self.files = [self.write("a.cc", "#include <system.h>\nName name;\n"), self.write("b.cc", "")]
-        command = f"c++ -std=c++23 -isystem {self.home}/system -c"
-        commands = [
-            {"directory": str(self.root), "file": str(self.root / file), "command": f"{command} {file}"}
-            for file in self.files
-        ]
-        self.write("compile_commands.json", json.dumps(commands))
-
-    def check(self):
-        """The findings, and for each run whether it had a precompiled header."""
-        with mock.patch("lint_tidy.run_tidy", wraps=lint_tidy.run_tidy) as tidy:
-            found = lint.check_code(self.root, self.files, build=self.root)
-        return found, sorted(any(call.args[2:]) for call in tidy.call_args_list)
-
-    def test_they_are_used_only_for_enough_units(self):
-        self.assertEqual(self.check(), ("", [True, True]))
-        self.write("b.cc", "// edited\n")
-        self.assertEqual(self.check(), ("", [False]))
-
-    def test_they_hide_no_finding(self):
-        self.write("b.cc", "#include <system.h>\nName* Null() { return 0; }\n")
-        self.assertIn("b.cc:2", self.check()[0])
-
-    def test_they_cause_no_finding(self):
-        self.write("b.cc", "struct Name {};\n")
-        self.assertEqual(self.check(), ("", [False, True, True]))
-
-    def test_they_are_optional(self):
-        with mock.patch("lint_headers.CLANG", "/missing/compiler"):
-            self.assertEqual(self.check(), ("", [False, False]))
-
-    def test_a_lone_header_must_include_what_it_uses(self):
-        self.files.append(self.write("lone.h", "Name Get();\n"))
-        self.assertIn("unknown type name 'Name'", self.check()[0])
-
-
 if __name__ == "__main__":
     unittest.main()

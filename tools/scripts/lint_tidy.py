@@ -9,19 +9,22 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections import Counter
 from concurrent.futures import Future, ThreadPoolExecutor, wait
 from dataclasses import dataclass
 from pathlib import Path
 
 from lint_cache import Cache, Includes, digest
 from lint_commands import Command, infer_command, read_commands
-from lint_headers import MIN_UNITS, choose_bundle
 
 CLANG_TIDY = "clang-tidy-22"
-# Boost 1.74 does not detect Clang's support for standard coroutines.
-MACROS = ("-DBOOST_ASIO_HAS_CO_AWAIT", "-DBOOST_ASIO_HAS_STD_COROUTINE")
-OPTIONS = ("--quiet", "--config-file=.clang-tidy", "--header-filter=.*", *(f"--extra-arg={macro}" for macro in MACROS))
+OPTIONS = (
+    "--quiet",
+    "--config-file=.clang-tidy",
+    "--header-filter=.*",
+    # Boost 1.74 does not detect Clang's support for standard coroutines.
+    "--extra-arg=-DBOOST_ASIO_HAS_CO_AWAIT",
+    "--extra-arg=-DBOOST_ASIO_HAS_STD_COROUTINE",
+)
 PROGRESS_SECONDS = 10.0
 FINDING_START = re.compile(r"(?m)^(?=(?:\S.*: )?error: )")
 REDUNDANT_INITIALIZER = re.compile(r"(.+):(\d+):(\d+): error: initializer for member '(\w+)' is redundant ")
@@ -92,20 +95,19 @@ def is_default_member_initializer(finding: str) -> bool:
     return not text.startswith(member.encode())  # In a constructor, the finding points at the member's name.
 
 
-def run_tidy(root: Path, sources: list[Source], precompiled: Path | None = None) -> str:
+def run_tidy(root: Path, sources: list[Source]) -> str:
     """The findings in sources that share a command. They are read as one file, because their headers take most of the time."""
     command = sources[0].command
     line_filter = json.dumps(
         [{"name": file} for file in {file for source in sources for file in source.checked}], ensure_ascii=False
     )
-    flags = [library_option(), *command.flags, *(("-include-pch", str(precompiled)) if precompiled else ())]
     with tempfile.TemporaryDirectory(prefix="quorate-lint-") as directory:
         unit = command.unit
         if command.is_unity:
             unit = Path(directory) / "unity.cc"
             unit.write_text("".join(f'#include "{source.path}"\n' for source in sources), encoding="utf-8")
         done = subprocess.run(
-            [CLANG_TIDY, *OPTIONS, f"--line-filter={line_filter}", str(unit), "--", *flags],
+            [CLANG_TIDY, *OPTIONS, f"--line-filter={line_filter}", str(unit), "--", library_option(), *command.flags],
             cwd=root,
             capture_output=True,
             text=True,
@@ -116,21 +118,6 @@ def run_tidy(root: Path, sources: list[Source], precompiled: Path | None = None)
     if done.returncode == 0 or (done.returncode == 1 and reported):
         return "".join(finding for finding in reported if not is_default_member_initializer(finding)).strip()
     return f"{done.stdout}{done.stderr}{sources[0].path}: {CLANG_TIDY} exited with status {done.returncode}"
-
-
-def precompile_headers(root: Path, units: dict[Command, list[Source]], directory: Path) -> dict[Command, Path | None]:
-    """The precompiled header of each unit, if enough units can share one."""
-    bundles = {
-        command: choose_bundle(root, command, {file for source in unit for file in source.inputs})
-        for command, unit in units.items()
-    }
-    shared = [bundle for bundle, count in Counter(bundles.values()).items() if bundle and count >= MIN_UNITS]
-    with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        runs = {
-            bundle: pool.submit(bundle.precompile, directory / f"{number}.pch", [library_option(), *MACROS])
-            for number, bundle in enumerate(shared)
-        }
-    return {command: runs[bundle].result() for command, bundle in bundles.items() if bundle and bundle in runs}
 
 
 def wait_with_progress(runs: list[Future[str]], stale: int, total: int) -> None:
@@ -153,24 +140,19 @@ def check(root: Path, files: list[Path], build: Path) -> str:
     for source in stale:
         units.setdefault(source.command, []).append(source)
 
-    def check_unit(unit: list[Source], precompiled: Path | None) -> str:
-        found = run_tidy(root, unit, precompiled)
-        if found and precompiled:  # Headers that the unit does not include must not cause a finding.
-            found = run_tidy(root, unit)
+    def check_unit(unit: list[Source]) -> str:
+        found = run_tidy(root, unit)
         if not found and includes.are_unchanged({file for source in unit for file in source.inputs}):
             for source in unit:
                 cache.add(source.key)
         return found
 
-    with tempfile.TemporaryDirectory(prefix="quorate-lint-") as directory:
-        headers = precompile_headers(root, units, Path(directory))
-        largest_first = sorted(units, key=lambda command: len(units[command]), reverse=True)
-        pool = ThreadPoolExecutor(len(os.sched_getaffinity(0)))
-        try:
-            runs = [pool.submit(check_unit, units[command], headers.get(command)) for command in largest_first]
-            wait_with_progress(runs, len(stale), len(sources))
-        finally:
-            pool.shutdown(cancel_futures=True)  # After Ctrl-C, no further unit starts.
+    pool = ThreadPoolExecutor(len(os.sched_getaffinity(0)))
+    try:
+        runs = [pool.submit(check_unit, unit) for unit in sorted(units.values(), key=len, reverse=True)]
+        wait_with_progress(runs, len(stale), len(sources))
+    finally:
+        pool.shutdown(cancel_futures=True)  # After Ctrl-C, no further unit starts.
     cache.trim()
     if cache.write_error:
         print(f"lint: cannot cache the results: {cache.write_error}", file=sys.stderr)
