@@ -25,10 +25,10 @@ quorate_optimize(0 fake_node)
 
 quorate_unit_tests(base LIBRARIES quorate_raft quorate_flags quorate_format quorate_memory quorate_proto VIRTUAL memory_account_test)
 quorate_unit_tests(raft QUICK LIBRARIES quorate_raft)
-quorate_unit_tests(log LIBRARIES memory_file_system quorate_log)
+quorate_unit_tests(log LIBRARIES memory_file_system quorate_log OPTIMIZE g)
 quorate_unit_tests(state LIBRARIES quorate_state quorate_proto quorate_tools RocksDB::rocksdb
                    SEPARATE storage_database_disk_test|cold_ranges_test)
-quorate_unit_tests(node LIBRARIES memory_file_system quorate_node quorate_proto)
+quorate_unit_tests(node LIBRARIES memory_file_system quorate_node quorate_proto OPTIMIZE g)
 quorate_unit_tests(server LIBRARIES fake_node quorate_server ${CMAKE_DL_LIBS} SEPARATE host_names_test VIRTUAL .*)
 quorate_unit_tests(client LIBRARIES fake_node quorate_tools quorate_testing
                    VIRTUAL .* REAL client_invariant_test client_scaling_test client_threads_test packet_progress_test pipe_test tls_test
