@@ -1,6 +1,7 @@
 """Checks the units in which cmake/Targets.cmake compiles a target, and the order in which it links libraries."""
 
 import json
+import re
 import subprocess
 import unittest
 from pathlib import Path
@@ -8,46 +9,54 @@ from pathlib import Path
 from cmake_project import ProjectTest
 
 
-class Rebuild(ProjectTest):
+class Units(ProjectTest):
     def setUp(self):
         self.create(
-            "a/one.cc a/two.cc a/one.h b/three.cc t/x.cc t/y.cc",
+            "a/one.cc a/two.cc a/one.h ab/three.cc c/four.cc c/five.cc tests/x.cc tests/y.cc",
             """
-            quorate_library(library a/one.cc a/two.cc b/three.cc)
-            add_executable(program t/x.cc t/y.cc)
-            quorate_compile_as_one(program)
-            set(BUILD_TESTING ON)
-            quorate_check_split_names()""",
+            quorate_library(library a/one.cc a/two.cc a/one.h ab/three.cc c/four.cc c/five.cc)
+            quorate_separate_unit(library second c/)
+            if(BUILD_TESTING)
+              add_subdirectory(tests)
+            endif()
+            quorate_split_chosen_files()""",
+        )
+        (self.source / "tests/CMakeLists.txt").write_text(
+            "add_executable(program x.cc y.cc)\nquorate_compile_as_one(program)\n"
         )
 
     def units(self, target):
+        """The names of the sources in each of the target's units."""
         commands = json.loads((self.build / "compile_commands.json").read_text())
-        return sorted(
-            Path(one["file"]).stem
-            for one in commands
-            if f"/{target}.dir/" in one["command"] and "cmake_pch" not in one["file"]
-        )
+        files = [Path(one["file"]) for one in commands if f"/{target}.dir/" in one["command"]]
+        return sorted(" ".join(re.findall(r"(\w+)\.cc", file.name + file.read_text())) for file in files)
 
-    def test_an_edit_splits_nothing(self):
-        (self.source / "a/two.cc").write_text("int two;")
-        self.configure()
-        self.assertEqual(self.units("library"), ["unity_0_cxx"])
+    def test_a_library_has_only_its_declared_units(self):
+        self.assertEqual(self.units("library"), ["four five", "one two three"])
 
-    def test_a_chosen_library_is_split_by_folder(self):
-        self.configure("-DQUORATE_SPLIT=library")
-        self.assertEqual(self.units("library"), ["unity_a_cxx", "unity_b_cxx"])
-        self.assertEqual(self.units("library_as_one"), ["unity_0_cxx"])
-        self.assertEqual(self.units("program"), ["unity_0_cxx"])
-
-    def test_a_chosen_program_is_split_by_file_until_that_is_undone(self):
-        self.configure("-DQUORATE_SPLIT=library,program")
-        self.assertEqual(self.units("program"), ["x", "y"])
+    def test_a_chosen_file_is_compiled_alone_until_that_is_undone(self):
+        self.configure("-DQUORATE_SPLIT=a/two.cc")
+        self.assertEqual(self.units("library"), ["four five", "one three", "two"])
         self.configure("-DQUORATE_SPLIT=")
-        self.assertEqual(self.units("program"), ["unity_0_cxx"])
+        self.assertEqual(self.units("library"), ["four five", "one two three"])
 
-    def test_an_unknown_name_is_rejected_and_forgotten(self):
-        self.assertRegex(self.configure("-DQUORATE_SPLIT=libary").stderr, r"(?s)'libary'.*library,\s+program")
-        self.assertEqual(self.configure().returncode, 0)
+    def test_a_folder_is_split_however_its_path_is_written(self):
+        for path in "a", "a/", "./a", self.source / "a":
+            with self.subTest(path):
+                self.configure(f"-DQUORATE_SPLIT={path}").check_returncode()
+                self.assertEqual(self.units("library"), ["four five", "one", "three", "two"])
+
+    def test_a_test_file_may_be_named_before_the_tests_are_built(self):
+        self.configure("-DQUORATE_SPLIT=a/one.cc,tests/x.cc").check_returncode()
+        self.configure("-DBUILD_TESTING=ON").check_returncode()
+        self.assertEqual(self.units("program"), ["x", "y"])
+
+    def test_a_path_without_sources_is_rejected_and_forgotten(self):
+        for path in "a/too.cc", "a/one.h", "library", "tests/z.cc":
+            with self.subTest(path):
+                failed = self.configure(f"-DQUORATE_SPLIT=a/one.cc,{path}")
+                self.assertIn(f"'{path}', which matches no source file", " ".join(failed.stderr.split()))
+                self.assertEqual(self.configure().returncode, 0)
 
 
 class Templates(ProjectTest):
