@@ -167,10 +167,9 @@ def build(jobs):
         "-DCMAKE_BUILD_TYPE=Release",
         "-DQUORATE_WERROR=ON",
     )
-    tests = subprocess.check_output(
-        [sys.executable, ROOT / "tools/scripts/test_targets.py", BUILD, *TEST_SELECTION], text=True
-    )
-    run("ninja", "-C", BUILD, "-j", jobs, "-k", 0, *PROGRAMS, *tests.split())
+    listed = subprocess.check_output(["ctest", "--test-dir", BUILD, "-N", *TEST_SELECTION], text=True)
+    tests = [f"test_prep/{name}" for name in re.findall(r"Test +#\d+: (\S+)", listed)]
+    run("ninja", "-C", BUILD, "-j", jobs, "-k", 0, *PROGRAMS, *tests)
 
 
 def run_unit_tests(jobs):
