@@ -149,6 +149,16 @@ TEST_F(BackupTest, WhatIsNoBackupAndWhatIsNewerAreNamed) {
   EXPECT_NE(refused.error().message.find("newer"), std::string::npos);
 }
 
+TEST(RestoreTest, AHoldCannotLowerTheFeatureVersion) {
+  raft::Configuration previous = kOld;
+  previous.feature_version = 23;
+  EXPECT_TRUE(ValidateFeatureHold(0, previous));
+  EXPECT_TRUE(ValidateFeatureHold(23, previous));
+  const Status lower = ValidateFeatureHold(22, previous);
+  ASSERT_FALSE(lower);
+  EXPECT_EQ(lower.error().code, ErrorCode::kInvalid);
+}
+
 TEST_F(BackupTest, RestoresANodeUnderANewConfiguration) {
   {
     const auto restored = Restore();
