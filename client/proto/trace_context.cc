@@ -10,7 +10,7 @@ namespace {
 constexpr std::string_view kPattern = "00-0123456789abcdef0123456789abcdef-0123456789abcdef-01";
 constexpr std::size_t kTraceAt = 3;
 constexpr std::size_t kSpanAt = 36;
-constexpr std::size_t kFlagsAt = 53;
+constexpr std::size_t kTraceFlagsAt = 53;
 constexpr std::size_t kWordDigits = 16;
 // The other flag bits are reserved and are not propagated.
 constexpr std::uint8_t kKnownFlags = 3;
@@ -47,7 +47,7 @@ const char* ParseTraceparent(std::string_view text, TraceContext& out) {
       .trace_high = ParseHexDigits(text.substr(kTraceAt, kWordDigits)),
       .trace_low = ParseHexDigits(text.substr(kTraceAt + kWordDigits, kWordDigits)),
       .span = ParseHexDigits(text.substr(kSpanAt, kWordDigits)),
-      .flags = static_cast<std::uint8_t>(ParseHexDigits(text.substr(kFlagsAt, 2)) & kKnownFlags)};
+      .flags = static_cast<std::uint8_t>(ParseHexDigits(text.substr(kTraceFlagsAt, 2)) & kKnownFlags)};
   if ((context.trace_high | context.trace_low) == 0) return "has an all-zero trace id";
   if (context.span == 0) return "has an all-zero parent id";
   out = context;

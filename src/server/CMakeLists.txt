@@ -99,7 +99,7 @@ target_link_libraries(quorate_server
          prometheus-cpp::core nghttp2::nghttp2 nlohmann_json::nlohmann_json Threads::Threads
   PRIVATE quorate_flags quorate_page)
 quorate_split_rare_code(quorate_server
-  config/ leader_transfer/ lifecycle/ "serve\\.cc" sessions/ startup/ auth/password_checker http/overview_feed
+  config/ leader_transfer/ lifecycle/ "serve\\.cc" "sessions/session_(document|page)" startup/ auth/password_checker http/overview_feed
   "metrics/(.*famil|metrics_page)" "net/(client_certificates|descriptor_shortage|own_socket)"
   "peer/(admission|clock_reporter|etcd_urls|handshake|recorded_address|strangers)" "protocol/member(_list|ship_errors)"
   "service/(access|leader_transfer|members|observe|salvage|session|snapshot)_handler"
@@ -109,7 +109,7 @@ quorate_separate_unit(quorate_server transports etcd/ http/ http2/ net/ peer)
 add_dependencies(quorate_server_rare server_proto_headers)
 
 add_executable(quorated main.cc)
-quorate_optimize(g quorated)
 quorate_use_jemalloc(quorated)
-target_link_libraries(quorated PRIVATE quorate_server)
+# cmake/RareCode.cmake explains the order.
+target_link_libraries(quorated PRIVATE RocksDB::rocksdb quorate_server)
 quorate_prefer_optimized_templates(quorated)
