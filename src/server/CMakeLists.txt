@@ -105,7 +105,7 @@ quorate_split_rare_code(quorate_server
   "service/(access|leader_transfer|members|observe|salvage|session|snapshot)_handler"
   "status/(certificate_report|gateway_sampler|key_count_worker|replica_verifier|restart_log|role_reporter|stats_history)"
   "tracing/(collector_url|otlp_exporter|resource|retry_after)")
-quorate_separate_unit(quorate_server transports etcd/ http/ http2/ net/ peer)
+quorate_separate_unit(quorate_server requests auth/ clients/ global/ protocol/ reads/ rpc/ scheduler/ service/ sessions/ tracing/ watch/ writes/)
 add_dependencies(quorate_server_rare server_proto_headers)
 
 add_executable(quorated main.cc)
