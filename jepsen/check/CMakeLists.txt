@@ -23,4 +23,5 @@ target_link_libraries(quorate_checkers PUBLIC nlohmann_json::nlohmann_json tl::e
 
 add_executable(quorate-check main.cc)
 target_link_libraries(quorate-check PRIVATE quorate_checkers CLI11::CLI11)
-quorate_optimize(1 quorate-check)
+quorate_optimize(g quorate-check)
+quorate_prefer_optimized_templates(quorate-check)
