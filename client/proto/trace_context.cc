@@ -47,7 +47,8 @@ const char* ParseTraceparent(std::string_view text, TraceContext& out) {
       .trace_high = ParseHexDigits(text.substr(kTraceAt, kWordDigits)),
       .trace_low = ParseHexDigits(text.substr(kTraceAt + kWordDigits, kWordDigits)),
       .span = ParseHexDigits(text.substr(kSpanAt, kWordDigits)),
-      .flags = static_cast<std::uint8_t>(ParseHexDigits(text.substr(kTraceFlagsAt, 2)) & kKnownFlags)};
+      .flags =
+          static_cast<std::uint8_t>(ParseHexDigits(text.substr(kTraceFlagsAt, 2)) & kKnownFlags)};
   if ((context.trace_high | context.trace_low) == 0) return "has an all-zero trace id";
   if (context.span == 0) return "has an all-zero parent id";
   out = context;

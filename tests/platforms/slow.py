@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
-"""Runs the tests with the label `slow`, which CI leaves out. Like CI, it installs the optional tools and fails on an unlisted skip.
+"""Run the tests with the label `slow`, which CI leaves out.
 
+Like CI, it installs the optional tools and fails on an unlisted skip.
 Examples:
   ./run platform slow
   ./run platform slow -N    # other arguments go to ./run test
