@@ -77,7 +77,8 @@ class Table(unittest.TestCase):
         )
         declared = re.findall(r"(?m)^ +(CAUSE_\w+) = [1-9]", read("client/proto/wire_errors.proto"))
         self.assertGreater(len(declared), 5)
-        self.assertEqual([cause for cause in declared if f"wire::{cause}" not in sources], [])
+        retired = ["CAUSE_DUPLICATE_KEY"]  # Only a leader below feature version 23 sends it.
+        self.assertEqual([cause for cause in declared if f"wire::{cause}" not in sources], retired)
 
 
 if __name__ == "__main__":
