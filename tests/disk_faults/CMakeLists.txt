@@ -6,3 +6,4 @@ quorate_tests(disk_faults_test LIBRARIES quorate_node quorate_state quorate_prot
 target_compile_options(disk_faults_test PRIVATE -U_FORTIFY_SOURCE)
 set_tests_properties(command_faults_test damaged_expiry_test findings_test maintenance_faults_test read_faults_test PROPERTIES
                      ENVIRONMENT TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/unit/state/rocksdb.supp)
+quorate_slow_tests(maintenance_faults_test)

@@ -7,7 +7,9 @@ function(quorate_fuzz name)
   set(target fuzz_${name})
   add_executable(${target} ${name}_fuzz.cc ${ARG_SOURCES})
   quorate_compile_as_one(${target})
-  quorate_optimize(1 ${target})
+  if(NOT QUORATE_BRIEF_FUZZ)
+    quorate_optimize(1 ${target})
+  endif()
   target_link_libraries(${target} PRIVATE fuzz_driver ${ARG_LIBRARIES})
   set_target_properties(${target} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/fuzz)
   if(QUORATE_FUZZ)
@@ -15,7 +17,7 @@ function(quorate_fuzz name)
   else()
     quorate_test(${target} COMMAND ${target} --rounds ${ARG_ROUNDS})
     set_tests_properties(${target} PROPERTIES TIMEOUT 300 WORKING_DIRECTORY ${CMAKE_BINARY_DIR}/fuzz)
-    quorate_slow_tests(${target})  # CI runs the same targets in the test `libfuzzer`, and need not compile them twice.
+    quorate_slow_tests(${target})
   endif()
 endfunction()
 
@@ -75,12 +77,21 @@ quorate_fuzz(data_dir ROUNDS 100000 LIBRARIES memory_file_system quorate_node)
 quorate_fuzz(log ROUNDS 200000 LIBRARIES memory_file_system quorate_node SOURCES log_check.cc)
 quorate_fuzz(log_history ROUNDS 30000 LIBRARIES memory_file_system quorate_node SOURCES log_check.cc)
 
-if(NOT QUORATE_FUZZ)
+# CI fuzzes the parsers that a client reaches before it signs in. Most other targets need the whole node, with sanitizers.
+set(sample client_frame http2 unauthenticated)
+
+if(QUORATE_FUZZ)
+  list(TRANSFORM sample PREPEND fuzz_)
+  add_custom_target(fuzz_sample DEPENDS ${sample})
+else()
   # Tests the driver itself. It must find a deliberate bug and print how to reproduce it.
   quorate_fuzz(planted ROUNDS 100000 LIBRARIES quorate_raft)
   set_tests_properties(fuzz_planted PROPERTIES PASS_REGULAR_EXPRESSION "to see it again: .*fuzz_planted.reproducer")
 
-  # Runs libFuzzer briefly on all targets. The test is skipped if the preset `fuzz` is not built.
-  quorate_test(libfuzzer COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run.py --seconds 20)
-  set_tests_properties(libfuzzer PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77)
+  # These run libFuzzer briefly. They are skipped if the preset `fuzz` is not built.
+  set(run ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/run.py)
+  quorate_test(libfuzzer COMMAND ${run} --seconds 6 ${sample})
+  quorate_test(libfuzzer_slow COMMAND ${run} --seconds 20)
+  set_tests_properties(libfuzzer libfuzzer_slow PROPERTIES TIMEOUT 300 SKIP_RETURN_CODE 77 RESOURCE_LOCK corpus)
+  quorate_slow_tests(libfuzzer_slow)
 endif()

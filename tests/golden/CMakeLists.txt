@@ -8,3 +8,4 @@ set(controlled_raft quorate_base_controlled quorate_raft_controlled)
 quorate_tests(raft_members_test LABEL raft LIBRARIES ${controlled_raft} OPTIMIZE 1 SOURCES members_test.cc feature_hold_test.cc
               cluster.cc)
 quorate_tests(raft_lease_test LABEL raft LIBRARIES ${controlled_raft} OPTIMIZE 1 SOURCES lease_test.cc polls_test.cc cluster.cc)
+quorate_slow_tests(members_test)  # CI has the golden traces of membership, and sim_members.

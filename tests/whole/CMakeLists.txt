@@ -18,6 +18,7 @@ quorate_test_needs(whole_situations PROGRAMS quorate-sim)
 foreach(subject allowances calls links ports replies search settings situations summary unprivileged values world)
   quorate_whole_test(whole_${subject} ${subject})
 endforeach()
+quorate_slow_tests(whole_allowances whole_links whole_situations)
 # These files are partly slow: they mark some methods with @slow.
 foreach(subject controls everyday mistakes replay stories)
   quorate_whole_test(whole_${subject} ${subject} --slow omit)
@@ -26,5 +27,6 @@ foreach(subject controls everyday mistakes replay stories)
 endforeach()
 # The locks keep these tests from filling ctest's slots while they wait for the CPU. Two queues of similar length keep two cores
 # busy at the end.
-set_tests_properties(whole_links whole_mistakes whole_replay whole_search whole_situations whole_stories whole_values whole_world
+set_tests_properties(whole_links whole_mistakes whole_ports whole_replay whole_replies whole_search whole_situations
+                     whole_stories whole_values whole_world
                      whole_everyday_slow whole_mistakes_slow whole_replay_slow whole_stories_slow PROPERTIES RESOURCE_LOCK whole_second)

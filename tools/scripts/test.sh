@@ -4,11 +4,11 @@
 # test_names CTEST_ARGUMENTS...
 test_names() { ctest -N "$@" | sed -n 's/^ *Test *#[0-9]*: //p'; }
 
-# The test `libfuzzer` runs these programs, and is skipped if they are not built.
+# build_fuzzers TARGET: the tests with libFuzzer run these programs, and are skipped if they are not built.
 build_fuzzers() {
   if [ "$toolchain" = system ] && libfuzzer_works; then
     QUORATE_TOOLCHAIN=system prepare fuzz python test
-    QUORATE_BRIEF_FUZZ=1 build fuzz fuzz
+    QUORATE_BRIEF_FUZZ=1 build fuzz "$1"
   else
     say "libFuzzer is not available (see ./run setup fuzz): using the built-in fuzz driver"
   fi
@@ -17,7 +17,10 @@ build_fuzzers() {
 # build_for_tests NAMES...
 build_for_tests() {
   build release "${@/#/test_prep/}"
-  [[ " $* " != *" libfuzzer "* ]] || build_fuzzers
+  case " $* " in
+    *" libfuzzer_slow "*) build_fuzzers fuzz ;;
+    *" libfuzzer "*) build_fuzzers fuzz_sample ;;
+  esac
 }
 
 # A tier is a test preset of CMakePresets.json.
