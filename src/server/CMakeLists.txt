@@ -100,7 +100,7 @@ target_link_libraries(quorate_server
   PRIVATE quorate_flags quorate_page)
 quorate_split_rare_code(quorate_server
   config/ leader_transfer/ lifecycle/ "serve\\.cc" "sessions/session_(document|page)" startup/ auth/password_checker http/overview_feed
-  "metrics/(.*famil|metrics_page)" "net/(client_certificates|descriptor_shortage|own_socket)"
+  "metrics/(.*famil|metrics_page)" "net/(client_certificates|descriptor_shortage)"
   "peer/(admission|clock_reporter|etcd_urls|handshake|recorded_address|strangers)" "protocol/member(_list|ship_errors)"
   "service/(access|leader_transfer|members|observe|salvage|session|snapshot)_handler"
   "status/(certificate_report|gateway_sampler|key_count_worker|replica_verifier|restart_log|role_reporter|stats_history)"
