@@ -15,6 +15,7 @@
 #include "src/server/protocol/service_limits.h"
 #include "src/server/tracing/tracer.h"
 #include "src/server/util/clock.h"
+#include "storage/state/access/access_control.h"
 #include "storage/state/global/notice_board.h"
 
 namespace quorate::server {
