@@ -25,16 +25,6 @@ SCENES = {
     "stale-leader": (3, "read-at-deposed-leader", ""),
     "old-copy": (4, "voters-changed", ""),
 }
-# situations_test.py also runs these stories, so their scenes are in the slow tier.
-ALSO_RUN_ELSEWHERE = {
-    "crash-at-switch",
-    "bit-flips",
-    "bad-blocks",
-    "lost-replies",
-    "chase-leader",
-    "duel",
-    "orphan-change",
-}
 
 
 class Stories(SimulationTest):
@@ -60,18 +50,10 @@ class Stories(SimulationTest):
             )
             yield list(map(json.loads, (out / "history.jsonl").read_text().splitlines()))
 
-    def assert_scenes_reach_their_situations(self, names):
-        for name in sorted(names):
-            seconds, situation, options = SCENES[name]
+    def test_each_story_reaches_its_situation(self):
+        for name, (seconds, situation, options) in SCENES.items():
             with self.subTest(name):
                 self.assert_reaches(situation, f"{name}@0.3-{seconds}", seconds, options)
-
-    def test_the_stories_that_run_only_here_reach_their_situations(self):
-        self.assert_scenes_reach_their_situations(SCENES.keys() - ALSO_RUN_ELSEWHERE)
-
-    @slow
-    def test_the_other_stories_reach_their_situations(self):
-        self.assert_scenes_reach_their_situations(ALSO_RUN_ELSEWHERE)
 
     @slow
     def test_a_stale_leader_exposes_unconfirmed_reads(self):
