@@ -48,6 +48,7 @@ class Run(contextlib.AbstractContextManager["Run"]):
         self.code: int | None = None  # of its first process
         self.signal: signal.Signals | None = None  # the last one that the harness sent before that process exited
         self.origin_us = self.started_us = self.exited_us = self.ended_us = 0  # It ends with its last process.
+        self.left_processes = False  # Other processes remained when the first one exited.
         self.fault_starts: list[int] = []
         self.has_site = False  # The test disturbs or delays the links of clients too.
         self.deleted_workload_keys = False
@@ -126,6 +127,7 @@ class Run(contextlib.AbstractContextManager["Run"]):
             if line := supervisor.stdout.readline():
                 self.code, self.exited_us = int(line), now_us()
                 self._tell(f"      the program {describe_exit(self.code)}")
+                self.left_processes = bool(supervisor.stdout.readline())
             supervisor.wait()
         self.ended_us = now_us()
         self._ended.set()

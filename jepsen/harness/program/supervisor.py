@@ -1,7 +1,8 @@
 """Runs the command in its arguments, and lives until the last of its descendants has ended.
 
-It prints the command's exit code, and gives the command its stderr for both outputs. A byte on stdin sends SIGTERM to all
-descendants. The end of stdin kills them, so none survives the harness, even after setsid() or a double fork.
+It prints the command's exit code, and a second line if other descendants remain at that moment. The command gets its
+stderr for both outputs. A byte on stdin sends SIGTERM to all descendants. The end of stdin kills them, so none survives
+the harness, even after setsid() or a double fork.
 """
 
 import collections
@@ -40,15 +41,23 @@ def signal_all(number: int) -> bool:
     return received
 
 
+def report(line: object) -> None:
+    with contextlib.suppress(BrokenPipeError):
+        os.write(1, f"{line}\n".encode())
+
+
 def reap(first: int) -> bool:
     """Returns whether any descendant is left."""
+    first_ended = False
     try:
         while (ended := os.waitpid(-1, os.WNOHANG))[0]:
             if ended[0] == first:
-                with contextlib.suppress(BrokenPipeError):
-                    os.write(1, b"%d\n" % os.waitstatus_to_exitcode(ended[1]))
+                first_ended = True
+                report(os.waitstatus_to_exitcode(ended[1]))
     except ChildProcessError:
         return False
+    if first_ended:
+        report("others remain")
     return True
 
 

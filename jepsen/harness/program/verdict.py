@@ -92,7 +92,7 @@ def _caveats(run: Run) -> list[str]:
         caveats.append(f"the program ended after {_seconds(run, run.ended_us)}, and met only {met} of {faults} faults")
     if run.has_site:
         caveats.append("the program may have bypassed faults or delays between the clients and the nodes")
-    if run.ended_us - run.exited_us > LINGERING_US:
+    if run.left_processes and run.ended_us - run.exited_us > LINGERING_US:
         caveats.append("the exit codes of the processes that outlived the program were not checked")
     if not os.path.lexists(run.directory / HISTORY):
         caveats.append("the program recorded no history, so only its exit code was checked")

@@ -194,6 +194,10 @@ class WithoutCluster(InDirectory):
         self.assert_row(row, True, "outlived the program")
         self.assertIsNone(start_of(int((self.directory / "pid").read_text())))
 
+    def test_a_slow_supervisor_is_not_taken_for_a_remaining_process(self):
+        with mock.patch.object(verdict, "LINGERING_US", -1):
+            self.assertNotIn("outlived", " ".join(self.judge("true")["caveats"]))
+
     def test_output_is_bounded_and_stays_text(self):
         self.judge(r"echo first; head -c 40000000 /dev/zero; printf '\n<script>\377\033]0;x\nlast'")
         log = (self.directory / run.LOG).read_bytes()
