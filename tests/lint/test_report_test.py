@@ -79,6 +79,14 @@ class Report(unittest.TestCase):
         lines = self.report()
         return lines[lines.index("Skipped:") + 1 : -1]
 
+    def test_the_end_of_each_failure_is_repeated(self):
+        self.add("good", "print('quiet')")
+        self.add("bad", "print('start', *range(100), 'the cause', sep='\\n'); raise SystemExit(1)")
+        lines = self.report()
+        self.assertIn("The output of bad ends with:", lines)
+        self.assertEqual(lines[-2:], ["the cause", "1 passed, 1 failed"])
+        self.assertFalse({"start", "quiet"} & set(lines))
+
     def test_the_ten_slowest_precede_the_note_and_the_counts(self):
         cases = "".join(f'<testcase name="t{n}" time="{n}" status="run"/>' for n in range(12))
         (self.directory / "tests.xml").write_text(f"<testsuite>{cases}</testsuite>")

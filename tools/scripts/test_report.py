@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Summarize ctest's JUnit report: the slowest tests, the CPU times, every skip, and the counts.
+"""Summarize ctest's JUnit report: the slowest tests, the CPU times, every skip, every failure, and the counts.
 
 Skips inside a test are read from its output: those of unittest and GoogleTest, and lines with "SKIPPED: reason".
 Truncated output could hide a skip, so it counts as one.
@@ -16,6 +16,7 @@ from xml.etree import ElementTree
 
 SLOWEST = 10
 MOST_EXPENSIVE = 20
+LINES_OF_A_FAILURE = 25  # from the end of its output, where unittest has the traceback and GoogleTest the names
 NO_REASON = "no reason was printed"
 NOT_VERBOSE = "no reason was printed (run unittest with -v)"
 TRUNCATED = "the output is truncated and may hide skips (raise ctest's --test-output-size-passed)"
@@ -37,6 +38,7 @@ class Test:
     seconds: float
     outcome: str  # passed, failed or skipped
     skips: list[str]  # one reason for each
+    last_lines: list[str]
 
 
 def total(pattern: re.Pattern[str], output: str) -> int:
@@ -69,7 +71,8 @@ def read_test(case: ElementTree.Element) -> Test:
         skips.append(TRUNCATED)
     if outcome == "skipped" and not skips:
         skips.append("disabled" if case.get("status") == "disabled" else NO_REASON)
-    return Test(case.get("name", ""), float(case.get("time", "0")), outcome, skips)
+    last_lines = output.strip().splitlines()[-LINES_OF_A_FAILURE:]
+    return Test(case.get("name", ""), float(case.get("time", "0")), outcome, skips, last_lines)
 
 
 def read_allowed(path: Path) -> set[str]:
@@ -134,6 +137,9 @@ def main() -> int:
     print_section(
         f"ERROR: {options.allowed_skips} does not allow these skips. Make the tests run, or list them there:", unlisted
     )
+    for test in tests:
+        if test.outcome == "failed":
+            print_section(f"The output of {test.name} ends with:", test.last_lines)
     if options.note:
         print(options.note)
     outcomes = Counter(test.outcome for test in tests)
