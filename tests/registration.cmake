@@ -13,8 +13,8 @@ set(QUORATE_CPU_TIMES ${CMAKE_BINARY_DIR}/cpu_times)
 
 # A prefix for commands that only compute. They get the CPU time that the tests with real processes leave.
 set(QUORATE_LOW_PRIORITY nice -n 19)
-# In seconds. It includes the time in which other tests have the CPU.
-set(QUORATE_LOW_PRIORITY_TIMEOUT 3000)
+# In seconds. Such a command may get almost no CPU time until all other tests have ended, so this exceeds a whole run.
+set(QUORATE_LOW_PRIORITY_TIMEOUT 7200)
 
 # The programs of every test with a cluster, and the further ones of a test that runs the harness.
 set(QUORATE_CLUSTER_PROGRAMS quorated quorate quorate-proxy quorate-hook quorate-dns-hook)
