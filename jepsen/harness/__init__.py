@@ -12,6 +12,7 @@
     library/         the workload that checks what the C++ library tells its callers
     program/         the user's own program, after --
     application.py   the process of job_queue/ and library/
+    feature_rise.py  the index at which the feature version rises, for all_features/
     everyday/        the workload of ordinary loads on narrow and distant links, without faults
     simulation/      --simulate and search; fault_list.py: the schedule of a shrunk test
     timed_search/    search --for; shape.py: the options of a cluster that it varies

@@ -284,7 +284,7 @@ class KeyedTransactions(unittest.TestCase):
         self.assertEqual(old.terminate(), 0)
         old.binary = new.binary
         old.start()
-        wait_version(cluster, FEATURE_VERSION)
+        wait_version(cluster, FEATURE_VERSION + 1)
         cluster.wait_ready()
         self.check_repeats(by_old, run_all(cluster, new, new_cli, "old"))
 

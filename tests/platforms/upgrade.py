@@ -37,7 +37,12 @@ HARNESS = [str(ROOT / "jepsen/run")] if "QUORATE_BIN" in os.environ else [str(RO
 # The time is only a limit, because the test ends with its last phase.
 TEST = "test -w all-features -n upgrade-trial,partitions --network proxy --hold 1.2s --rate 100 --time 300".split()
 REQUIRED_CHECKERS = {"answers", "states", "past", "leases", "lock-recipe", "election-recipe", "service", "verify"}
-REQUIRED_RETRIES = {"from the previous to the current release", "from the current to the previous release"}
+ACROSS_THE_RISE = "across the rise of the feature version"
+REQUIRED_RETRIES = {
+    "from the previous to the current release",
+    "from the current to the previous release",
+    ACROSS_THE_RISE,
+}
 
 
 def build_previous_release() -> None:
@@ -61,12 +66,15 @@ def constant(name: str) -> int:
 
 def missing_retries(journal: list[dict[str, Any]]) -> set[str]:
     """Returns the kinds of retry on /v1/txn that a test lacks."""
+    (rise,) = (entry for entry in journal if entry["f"] == "features")
     first: dict[str, str] = {}
     seen = set()
     for entry in journal:
         if "release" in entry and "index" in entry:
             original = first.setdefault(entry["command"]["idempotency_key"], entry["release"])
             seen.add(f"from the {original} to the {entry['release']} release")
+            if entry["index"] <= rise["old_through"] and entry["after"] >= rise["new_from"]:
+                seen.add(ACROSS_THE_RISE)
     return REQUIRED_RETRIES - seen
 
 

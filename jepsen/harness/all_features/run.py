@@ -20,6 +20,7 @@ from harness.all_features.http_writer import HttpWriter
 from harness.all_features.intruder import Intruder, USER as INTRUDER
 from harness.all_features.messages import END, EXPIRING, Json, LOCKS, PREFIX
 from harness.all_features.rebuilds import has_unexplained_rebuild
+from harness.feature_rise import RiseObserver
 from harness.plan import Plan
 from harness.recording import Recording
 
@@ -49,6 +50,7 @@ class Run:
         self._plan, self._cluster, self._recording = plan, cluster, recording
         self._certs = cluster.directory / "certs"
         self._journal = Journal(recording.now_us)
+        self._features = RiseObserver(cluster)
         self._stop, self._stop_intruders = threading.Event(), threading.Event()
         self._callers: list[Caller] = []
         self._threads: list[threading.Thread] = []
@@ -82,10 +84,12 @@ class Run:
         leader = self._cluster.leader()
         with wire.Connection(leader.address, TIMEOUT, tls=leader.tls) as connection:
             self._cluster_id = connection.cluster_id
+        self._features.start()
         return self
 
     def __exit__(self, *_: object) -> None:
         self._end_threads()
+        self._features.stop()
         for recipe in self._recipes:
             recipe.kill()
         for caller in self._callers:
@@ -154,6 +158,7 @@ class Run:
             self._threads = [self._thread(self._restart_all)]
             self._join(self._threads)
         self._end_threads()
+        self._journal.add(self._features.conclude())
         self._record_register_denials(self._recording.path)
         rows = checkers.check(self._journal.save(self._recording.path.with_name("features.jsonl")))
         rows += [recipe.judge() for recipe in self._recipes]

@@ -1,6 +1,7 @@
 """--hold-feature-version. `./run platform upgrade` tests it with the previous release."""
 
 import json
+import shutil
 import subprocess
 import unittest
 
@@ -10,7 +11,7 @@ from nemesis.upgrade_trial import check_node
 from support import Cluster
 
 FLAG = "--hold-feature-version"
-MINIMUM = 23
+MINIMUM, NEWEST = 23, 24
 
 
 class Hold(unittest.TestCase):
@@ -18,27 +19,63 @@ class Hold(unittest.TestCase):
         lines = cluster.quorate("--json", "doctor")[1].splitlines()
         return " ".join(one["what"] for one in map(json.loads, lines) if one.get("finding") == "VERSION HELD")
 
+    def start_error(self, node: Node, *flags: str) -> str:
+        done = subprocess.run(node.command(*flags), capture_output=True, text=True, timeout=30, check=False)
+        self.assertIn(done.returncode, (1, 2), done.stderr)
+        return done.stderr
+
     def usage_error(self, node: Node, hold: object) -> str:
         done = subprocess.run(node.command(FLAG, str(hold)), capture_output=True, text=True, timeout=30, check=False)
         self.assertEqual(done.returncode, 2, done.stderr)
         return done.stderr
 
-    def test_a_hold_is_reported_until_it_is_released(self) -> None:
-        cluster = Cluster(3)
-        held = cluster[2]
-        held.flags = [FLAG, str(MINIMUM)]
-        self.enterContext(cluster).wait_ready()
-        self.assertIn(f"{FLAG} {MINIMUM}: ", cluster.quorate("status")[1].decode())
-        self.assertIn(f"is {MINIMUM} on node 2, and the cluster has feature version {MINIMUM}", self.finding(cluster))
+    def restart(self, cluster: Cluster, node: Node, hold: object) -> None:
+        node.kill()
+        node.flags = [FLAG, str(hold)]
+        node.start()
+        wait_until(node.ready, 30, cluster.logs)
 
-        held.kill()
-        held.flags = [FLAG, "off"]
-        held.start()
-        cluster.wait_ready()
-        members = json.loads(cluster.quorate("--json", "member", "list")[1])["members"]
-        supported = max(one["feature_version"] for one in members)
-        wait_until(lambda: all(node.says("feature_version") == supported for node in cluster), 30, cluster.logs)
+    def test_a_hold_postpones_new_writes_until_every_member_has_released_it(self) -> None:
+        cluster = Cluster(3)
+        cluster[2].flags = cluster[3].flags = [FLAG, str(MINIMUM)]
+        self.enterContext(cluster).wait_ready()
+        cluster.administer("leader", "move", "1")
+        self.assertIn(f"{FLAG} {MINIMUM}: ", cluster.quorate("status")[1].decode())
+        self.assertRegex(
+            self.finding(cluster), f"is {MINIMUM} on node.* 2 and .*3, and the cluster has feature version {MINIMUM}"
+        )
+
+        # A member's hold applies while it is down.
+        cluster[2].kill()
+        self.restart(cluster, cluster[3], "off")
+        cluster.administer("leader", "move", "1")
+        self.assertEqual(cluster[1].says("feature_version"), MINIMUM)
+
+        self.restart(cluster, cluster[2], "off")
+        wait_until(lambda: all(node.says("feature_version") == NEWEST for node in cluster), 30, cluster.logs)
         self.assertEqual(self.finding(cluster), "")
+
+    def test_a_hold_above_the_active_version_is_reported(self) -> None:
+        cluster = Cluster(2)
+        cluster[1].flags, cluster[2].flags = [FLAG, str(MINIMUM)], [FLAG, str(NEWEST)]
+        self.enterContext(cluster).wait_ready()
+        self.assertIn(f"{FLAG} {NEWEST} is above the active version", cluster.quorate("status")[1].decode())
+        self.assertRegex(self.finding(cluster), f"is {MINIMUM} on node 1.*is {NEWEST} on node 2")
+
+    def test_a_hold_never_lowers_the_version(self) -> None:
+        cluster = self.enterContext(Cluster(1))
+        node, backup = cluster[1], cluster.directory / "newest.backup"
+        too_late = f"already has feature version {NEWEST}"
+        cluster.wait_ready()
+        cluster.administer("backup", str(backup))
+        self.restart(cluster, node, MINIMUM)
+        self.assertEqual(node.says("feature_version"), NEWEST)
+        self.assertIn(too_late, self.finding(cluster))
+
+        node.kill()
+        self.assertIn(too_late, self.start_error(node, "--recover-alone", "?"))
+        shutil.rmtree(node.data_dir)
+        self.assertIn(too_late, self.start_error(node, "--bootstrap", "--restore", str(backup)))
 
     def test_an_impossible_hold_is_a_usage_error_that_names_the_remedy(self) -> None:
         cluster = Cluster(1)

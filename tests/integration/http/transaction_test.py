@@ -6,10 +6,11 @@ import subprocess
 import unittest
 from typing import Any
 
-from cluster import BIN, Node
+from cluster import BIN, Node, wait_until
 from support import OK, Cluster, ClusterTest
 
 MIB = 1 << 20
+HELD = 23  # the feature version of the previous release
 Json = dict[str, Any]
 
 
@@ -113,13 +114,21 @@ class EtcdPort(unittest.TestCase):
         self.assertEqual(message(success=[either], failure=[delete, delete]), "ok")
 
 
-class Repeats(ClusterTest):
-    size = 3
-
-    def test_every_node_repeats_an_earlier_result(self) -> None:
+class ReleasedHold(unittest.TestCase):
+    def test_every_node_repeats_a_result_from_before_the_rise(self) -> None:
+        cluster = Cluster(3)
+        cluster[3].flags = ["--hold-feature-version", str(HELD)]
+        self.enterContext(cluster).wait_ready()
+        cluster.administer("leader", "move", "1")
         steps = [step("del", "n"), put("n", "-1"), step("incr", "n"), step("get", "n"), step("get", "absent")]
-        first = execute(self.cluster[2], *steps, Idempotency_Key="once")
-        for node in self.cluster:
+        first = execute(cluster[2], *steps, Idempotency_Key="once")
+
+        cluster[3].kill()
+        cluster[3].flags = []
+        cluster[3].start()
+        wait_until(lambda: all(node.says("feature_version") == HELD + 1 for node in cluster), 30, cluster.logs)
+        cluster.wait_ready()
+        for node in cluster:
             self.assertEqual(found(execute(node, put("n"))), [True])
             again = execute(node, *steps, Idempotency_Key="once")
             self.assertEqual((again["repeated"], again["index"]), (True, first["index"]))
