@@ -146,6 +146,7 @@ AREAS = {
         "write-in-ended-session": "a write in a session that has ended",
         "session-expired": "an expired session",
         "write-keeps-session": "an update of a key that stays attached to its session",
+        "record-digest-differs": "a commit that meets a touch or a write of a key whose TTL it used",
         "idempotent-write-repeated": "a repeated write with an idempotency key",
         "idempotency-key-left-unused": "a commit of Transact that fails, and leaves its idempotency key unused",
         "write-deferred": "a write that exceeds its allowance and is deferred",

@@ -147,6 +147,8 @@ enum class InjectedBug {
   kEarlyProgress,
   // `unchanged_since` ignores keys that were absent at its index.
   kUnchangedMissesInserts,
+  // Every digest matches, so a transaction commits although a TTL that it used has changed.
+  kUsedTtlIgnored,
   // A keep-alive reports success but leaves the lease's deadline unchanged.
   kLeaseEndsEarly,
   // The leader never proposes the expiry of leases.

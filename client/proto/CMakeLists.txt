@@ -13,7 +13,7 @@ add_custom_command(
   COMMAND protobuf::protoc --proto_path=${CMAKE_CURRENT_SOURCE_DIR} --cpp_out=${WIRE_GENERATED} ${WIRE_PROTOS}
   DEPENDS ${WIRE_PROTOS} protobuf::protoc
   VERBATIM)
-add_library(quorate_proto STATIC duplicate_keys.cc field_counts.cc frame.cc trace_context.cc ${WIRE_PB})
+add_library(quorate_proto STATIC duplicate_keys.cc field_counts.cc frame.cc record_digest.cc trace_context.cc ${WIRE_PB})
 # In one file, the parser of a message can inline the parsers of its fields.
 set_target_properties(quorate_proto PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 target_compile_features(quorate_proto PUBLIC cxx_std_20)

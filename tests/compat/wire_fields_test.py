@@ -1,10 +1,10 @@
-"""The wire fields of feature versions 20 to 23. They are encoded by number, so that a schema change cannot hide a break."""
+"""The wire fields of feature versions 20 to 24. They are encoded by number, so that a schema change cannot hide a break."""
 
 import unittest
 
 import wire
 from cluster import Cluster
-from harness.all_features.messages import access_basis
+from harness.all_features.messages import access_basis, permanent_digest
 from wire import Code
 
 ACCESS = 13  # a type of frame
@@ -143,6 +143,20 @@ class Fields(unittest.TestCase):
         false = wire.encode((1, wire.encode((1, wire.encode((1, b"large"))), (3, 1))))
         replies = [self.write(wire.encode((RANGE_TRANSACTION, transaction))) for transaction in (false, b"")]
         self.assertEqual([reply.failed_key for reply in replies], [b"large", b""])
+
+    def test_a_digest_notices_a_touch(self):
+        def holds():
+            compare = wire.encode((1, wire.encode((1, self.counter)))) + wire.fixed64(12, digest)
+            reply = self.write(wire.encode((RANGE_TRANSACTION, wire.encode((1, compare)))))
+            return wire.first(wire.decode(wire.first(reply.result, RANGE_RESULT, b"")), 1)
+
+        digest = permanent_digest(self.connection.put(self.counter, b"", DEADLINE_MS).mod_index)
+        self.assertTrue(holds())
+        self.assertTrue(self.write(wire.encode((12, wire.encode((1, self.counter), (2, 600_000_000))))).ok)
+        self.assertFalse(holds())
+        request = wire.encode((2, wire.STRONG.encode()), (3, self.counter))
+        item = wire.decode(wire.first(self.connection.call_many([(wire.MULTI_GET, request, b"")])[0].result, 1))
+        self.assertGreaterEqual(wire.first(item, 10), 600_000_000)  # deadline_us
 
     def test_only_a_commit_uses_a_commit_only_key(self):
         key = IDEMPOTENCY, wire.encode((1, self.counter), (5, 1))

@@ -76,6 +76,7 @@ class CommandGenerator {
   void FillBlindPuts(wire::RangeTransaction& transaction);
   void FillWritesOfOneKey(wire::RangeTransaction& transaction);
   void FillUsesOfLongestValue(wire::RangeTransaction& transaction);
+  void FillUseOfTtls(wire::RangeTransaction& transaction);
   void FillBranches(wire::RangeTransaction& transaction, int depth);
   void Fill(wire::KeyRange& range);
   void Fill(wire::RangeCompare& compare);

@@ -31,6 +31,10 @@ void CountRangeParts(const wire::RangeTransaction& transaction,
     reached.Count("an unchanged range", result.succeeded());
     reached.Count("a changed range", !result.succeeded());
   }
+  if (transaction.compare_size() == 1 && transaction.compare(0).has_digest()) {
+    reached.Count("an unchanged digest", result.succeeded());
+    reached.Count("a changed digest", !result.succeeded());
+  }
   const auto& branch = result.succeeded() ? transaction.then() : transaction.otherwise();
   for (int i = 0; i < branch.size(); ++i) {
     const wire::RangeOperation& operation = branch[i];

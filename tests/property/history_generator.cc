@@ -5,6 +5,7 @@
 #include "client/proto/limits.h"
 #include "storage/state/commands/features.h"
 #include "tests/property/command_generator.h"
+#include "tests/property/model/digest_model.h"
 
 namespace quorate::property {
 
@@ -62,6 +63,7 @@ void CommandGenerator::Fill(wire::RangeTransaction& transaction) {
   if (OneIn(15)) return FillBlindPuts(transaction);
   if (OneIn(12)) return FillWritesOfOneKey(transaction);
   if (OneIn(12)) return FillUsesOfLongestValue(transaction);
+  if (OneIn(15)) return FillUseOfTtls(transaction);
   if (!OneIn(25)) return FillBranches(transaction, 1);
   if (OneIn(3)) {
     wire::RangeTransaction* inner = &transaction;
@@ -119,6 +121,25 @@ void CommandGenerator::FillUsesOfLongestValue(wire::RangeTransaction& transactio
     compare.mutable_range()->set_first(longest->first);
     compare.set_mod_index(longest->second.head.mod_index);
   }
+}
+
+// The commit of a transaction that has used TTLs. Half of them have read some before a touch.
+void CommandGenerator::FillUseOfTtls(wire::RangeTransaction& transaction) {
+  wire::RangeTransaction& commit =
+      OneIn(10) ? *transaction.add_then()->mutable_transaction() : transaction;
+  wire::RangeCompare& compare = *commit.add_compare();
+  Fill(*compare.mutable_range());
+  const bool outdated = OneIn(2);
+  std::uint64_t digest = 0;
+  for (const auto& [key, record] : model_.keys()) {
+    if (!InRange(compare.range(), key)) continue;
+    storage::RecordHead head = record.head;
+    if (outdated && OneIn(2)) head.deadline_us = head.deadline_us == 0 ? 1 : 0;
+    digest = DigestWith(digest, head);
+  }
+  compare.set_digest(digest);
+  if (OneIn(10)) compare.set_relation(static_cast<wire::Compare::Relation>(Below(6)));
+  Fill(*commit.add_then()->mutable_put());
 }
 
 void CommandGenerator::FillBranches(wire::RangeTransaction& transaction, int depth) {

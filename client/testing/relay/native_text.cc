@@ -65,6 +65,7 @@ std::pair<std::string, std::string> RangeTarget(const wire::RangeCompare& compar
   if (compare.has_version()) return {"version", std::to_string(compare.version())};
   if (compare.has_lease()) return {"lease", std::to_string(compare.lease())};
   if (compare.has_count()) return {"count", std::to_string(compare.count())};
+  if (compare.has_digest()) return {"digest", std::to_string(compare.digest())};
   if (compare.has_unchanged_since())
     return {"unchanged_since", std::to_string(compare.unchanged_since())};
   return CommonTarget(compare);

@@ -9,6 +9,7 @@ from harness.all_features import messages
 from harness.all_features.caller import Caller, DEADLINE_MS
 from harness.all_features.clients import DATA_KEYS, EXPIRING_KEYS, LEVELS, NUMBER_KEYS, UNVERSIONED_KEYS, Writer
 from harness.all_features.messages import EXPIRING, HISTORY, HISTORY_END, Json, LONG_TTL_US, RETENTION_US
+from harness.feature_rise import Rise
 
 SHARED_LEASES = (1, 2**63, 2**64 - 1)
 SHORT_LEASE_US = 1_000_000
@@ -50,6 +51,10 @@ class Historian(Writer):
 class RangeWriter(Writer):
     """Range transactions, and leases that outlast the run, on the keys of the other writers."""
 
+    def __init__(self, caller: Caller, rise: Rise) -> None:
+        super().__init__(caller)
+        self._rise = rise
+
     def step(self) -> None:
         chance, lease = self.chance, self.chance.choice(SHARED_LEASES)
         kind = chance.choices(
@@ -57,6 +62,8 @@ class RangeWriter(Writer):
         )[0]
         if chance.random() < 0.3:
             chance.choice((self._replace_keeping_ttl, self._update_attached, self._ask_for_versions))()
+        elif chance.random() < 0.1 and self._rise.is_new(self.caller.journal.acknowledged):
+            self._use_ttl()
         elif kind == "range_transaction":
             past = self.caller.past_index()
             self.send({**self._range_transaction(self._spans(), past, 2), "past": past})
@@ -73,6 +80,14 @@ class RangeWriter(Writer):
             self._operation(("touch",), key),
             {**self._operation(("cas",), key), "mod_index": revision, "keep_ttl": True},
         )
+
+    def _use_ttl(self) -> None:
+        """Compares the digest of a permanent key before and after a touch."""
+        key = self.chance.choice(DATA_KEYS)
+        revision = self.send({"kind": "put", "key": key, "value": self._value()})[0]["index"]
+        comparison = {"first": key, "is": "=", "target": "digest", "operand": messages.permanent_digest(revision)}
+        commit = {**_unconditional(), "if": [comparison]}
+        self.send(commit, self._operation(("touch",), key), dict(commit))
 
     def _update_attached(self) -> None:
         """Attaches a key to the session, updates it, and reads whether it is still attached."""

@@ -56,12 +56,21 @@ def encode_command(command: Json) -> bytes:
     )
 
 
+def _fnv(data: bytes) -> int:
+    digest = 14695981039346656037  # FNV-1a
+    for byte in data:
+        digest = (digest ^ byte) * 1099511628211 % 2**64
+    return digest
+
+
 def access_basis(policy: Json) -> int:
     """Returns ChangeAccess.basis for the affected part of a policy. Its fields must be in wire order, without default values."""
-    basis = 14695981039346656037  # FNV-1a
-    for byte in SCHEMA.encode("Access", policy):
-        basis = (basis ^ byte) * 1099511628211 % 2**64
-    return basis
+    return _fnv(SCHEMA.encode("Access", policy))
+
+
+def permanent_digest(mod_index: int) -> int:
+    """Returns RangeCompare.digest for one key without a TTL."""
+    return _fnv(mod_index.to_bytes(16, "little"))
 
 
 def _role_step(step: str, name: str) -> Json:

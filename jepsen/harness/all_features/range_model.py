@@ -5,7 +5,7 @@ import operator
 from typing import Any
 
 from harness.all_features import updates
-from harness.all_features.messages import Json, UPDATES, expand
+from harness.all_features.messages import Json, UPDATES, expand, permanent_digest
 from harness.all_features.state import Record, Rejected, Staged
 
 RELATIONS = {"=": operator.eq, "!=": operator.ne, "<": operator.lt, ">": operator.gt}
@@ -73,6 +73,8 @@ def _holds(staged: Staged, comparison: Json) -> bool:
     records = _as_seen(staged, _records_at(staged, comparison, staged.index))
     if target == "count":
         return related(len(records), operand)
+    if target == "digest":  # The clients compare only those of single keys without a TTL.
+        return any(not one.ttl.ttl_us and permanent_digest(one.mod_index) == operand for one in records.values())
     if not records:
         return comparison.get("or_absent", False) if target == "value" else related(0, operand)
     if target in VERSIONED and len({related(number, operand) for number in (1, max(1, operand), operand + 1)}) > 1:

@@ -116,7 +116,7 @@ class Run:
         )
         for step, step_pause in (
             (history_clients.Historian(self._caller("operator")).step, 0.5),
-            (history_clients.RangeWriter(self._caller("writer")).step, pause),
+            (history_clients.RangeWriter(self._caller("writer"), self._features.rise).step, pause),
             (history_clients.Tenant(self._caller("writer")).step, pause),
             (EtcdReader(self._caller("writer"), tls_context(self._certs, "writer")).step, pause),
             (EtcdReader(self._caller("operator"), tls_context(self._certs, "operator")).snapshot, 1.0),

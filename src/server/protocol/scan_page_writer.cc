@@ -56,7 +56,7 @@ void ScanPageWriter::Add(std::string_view key, const storage::RecordHead& head,
       TaggedNumberBytes(key.size()) + key.size() + TaggedNumberBytes(value.size()) + value.size() +
       TaggedNumberBytes(head.mod_index) + (expires ? 1 + kPaddedTtlBytes : 0) + (attached ? 2 : 0) +
       OptionalNumberBytes(head.create_index) + OptionalNumberBytes(head.version) +
-      OptionalNumberBytes(head.lease);
+      OptionalNumberBytes(head.lease) + OptionalNumberBytes(head.deadline_us);
   storage::AppendVarints(body_, wire::BytesTag(wire::ScanPage::kItemsFieldNumber), item_bytes,
                          wire::BytesTag(Fields::kKeyFieldNumber), key.size());
   body_.append(key);
@@ -72,6 +72,7 @@ void ScanPageWriter::Add(std::string_view key, const storage::RecordHead& head,
   AppendOptionalNumber(body_, Fields::kCreateIndexFieldNumber, head.create_index);
   AppendOptionalNumber(body_, Fields::kVersionFieldNumber, head.version);
   AppendOptionalNumber(body_, Fields::kLeaseFieldNumber, head.lease);
+  AppendOptionalNumber(body_, Fields::kDeadlineUsFieldNumber, head.deadline_us);
 }
 
 void ScanPageWriter::AddPrefix(std::string_view prefix) {

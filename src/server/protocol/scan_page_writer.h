@@ -20,11 +20,11 @@ namespace quorate::server {
 class ScanPageWriter {
  public:
   // The most bytes that an item needs besides its key and value.
-  static constexpr std::size_t kItemOverhead = 72;
+  static constexpr std::size_t kItemOverhead = 80;
 
   // Call it before the first item. It also leaves room for the header of the reply.
   void Reserve(std::size_t bytes);
-  // Omits a create_index, version or lease of 0.
+  // Omits a create_index, version, lease or deadline of 0.
   void Add(std::string_view key, const storage::RecordHead& head, std::string_view value);
   void AddPrefix(std::string_view prefix);
   void SetResume(std::string_view key);

@@ -22,6 +22,7 @@ void KeyLookup::Reply(const Request& request, const Read& read, ReadExecutor& re
   header.set_version(record_->version);
   header.set_lease(record_->lease);
   if (record_->deadline_us != 0) header.set_ttl_us(reads.RemainingTtl(record_->deadline_us));
+  header.set_deadline_us(record_->deadline_us);
   reads.responder().Send(request, header, record_->value);
 }
 

@@ -132,7 +132,7 @@ class KeysLookup final : public RecordLookup {
       return reads.responder().Reject(request, TooManyBytes(bytes_));
     }
     for (wire::ScanPage::Item& item : *page_.mutable_items()) {
-      if (item.has_ttl_us()) item.set_ttl_us(reads.RemainingTtl(item.ttl_us()));
+      if (item.deadline_us() != 0) item.set_ttl_us(reads.RemainingTtl(item.deadline_us()));
     }
     wire::ReplyHeader& header = reads.NewCertifiedHeader(request, read, *this);
     header.set_found(page_.items_size() > 0);
@@ -155,8 +155,7 @@ class KeysLookup final : public RecordLookup {
     wire::ScanPage::Item& item = *page_.add_items();
     item.set_key(key);
     item.set_mod_index(record->mod_index);
-    // Reply() converts this deadline to the remaining TTL.
-    if (record->deadline_us != 0) item.set_ttl_us(record->deadline_us);
+    item.set_deadline_us(record->deadline_us);
     item.set_attached(record->owner != 0);
     item.set_create_index(record->create_index);
     item.set_version(record->version);

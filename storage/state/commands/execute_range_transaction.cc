@@ -335,6 +335,7 @@ bool HasDistinctPuts(const wire::RangeTransaction& transaction) {
 }
 
 bool IsSupported(const wire::RangeTransaction& transaction, Features features) {
+  if (!features.Has(feature::kRecordDigests) && ComparesDigest(transaction)) return false;
   if (features.Has(feature::kOneTransaction)) return true;
   return !transaction.blind() && transaction.max_deleted_bytes() == 0 &&
          !wire::HasDuplicateKey(transaction) &&

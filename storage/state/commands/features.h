@@ -39,6 +39,7 @@ inline constexpr std::uint32_t kKnownVersions = 23;  // using a key's version ne
 inline constexpr std::uint32_t kKeptSessions = 23;   // a write that keeps a lease keeps a session
 inline constexpr std::uint32_t kExistingRoles = 23;  // users name only roles that exist
 inline constexpr std::uint32_t kCommitKeys = 23;     // Idempotency.commit_only
+inline constexpr std::uint32_t kRecordDigests = 24;  // RangeCompare.digest
 }  // namespace feature
 
 // The features that every member supports, according to the last applied configuration. All nodes

@@ -7,6 +7,8 @@
 #include <string_view>
 #include <utility>
 
+#include "base/situation.h"
+#include "client/proto/record_digest.h"
 #include "client/proto/stored_number.h"
 #include "raft/injected_bugs.h"
 #include "storage/state/ranges/range_shape.h"
@@ -80,6 +82,18 @@ Checked<bool> HoldsForCount(const wire::RangeCompare& compare, const RangeReader
   return Related<std::uint64_t>(count, compare.relation(), compare.count());
 }
 
+Checked<bool> HoldsForDigest(const wire::RangeCompare& compare, const RangeReader& reader) {
+  std::uint64_t digest = 0;
+  const auto add = [&](std::string_view /*key*/, const RecordHead& head, ValueView /*value*/) {
+    digest = wire::ExtendDigest(digest, head.mod_index, head.deadline_us);
+    return true;
+  };
+  QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), /*with_values=*/false, add));
+  QUORATE_SITUATION_IF("record-digest-differs", digest != compare.digest());
+  QUORATE_INJECTED_BUG(kUsedTtlIgnored) digest = compare.digest();
+  return Related<std::uint64_t>(digest, compare.relation(), compare.digest());
+}
+
 // Either the keys of a range or the changes after an index show whether the range has changed, and
 // either may be far too many. The search alternates between them in growing steps, so it visits
 // only a small multiple of the shorter list.
@@ -145,6 +159,8 @@ Checked<bool> HoldsForRange(const wire::RangeCompare& compare, const RangeReader
   switch (compare.target_case()) {
     case wire::RangeCompare::kCount:
       return HoldsForCount(compare, reader);
+    case wire::RangeCompare::kDigest:
+      return HoldsForDigest(compare, reader);
     case wire::RangeCompare::kNumber:
       return HoldsForEachNumber(compare, reader, failed_key);
     case wire::RangeCompare::kUnchangedSince:

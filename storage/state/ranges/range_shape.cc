@@ -190,6 +190,12 @@ bool NeedsRangeUpdates(const wire::RangeTransaction& transaction) {
   });
 }
 
+bool ComparesDigest(const wire::RangeTransaction& transaction) {
+  return AnyPart(transaction, [](const Part& part) {
+    return part.range_compare != nullptr && part.range_compare->has_digest();
+  });
+}
+
 bool NamesFewKeys(const wire::RangeTransaction& transaction) {
   std::size_t parts = 0;
   return !AnyPart(transaction, [&parts](const Part& part) {

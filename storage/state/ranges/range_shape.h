@@ -46,6 +46,8 @@ inline bool NeedsOnlyOldHead(const wire::RangePut& put) {
 }
 // Whether any part needs feature::kRangeUpdates.
 bool NeedsRangeUpdates(const wire::RangeTransaction& transaction);
+// Whether any part needs feature::kRecordDigests.
+bool ComparesDigest(const wire::RangeTransaction& transaction);
 // True if the transaction has at most wire::kMaxTransactionParts parts, each of which names the
 // current state of one key. That alone bounds its work, as it does for a plain transaction.
 bool NamesFewKeys(const wire::RangeTransaction& transaction);

@@ -5,7 +5,9 @@ import shutil
 import subprocess
 import unittest
 
+import wire
 from cluster import BIN, Node, wait_until
+from harness.all_features.messages import SCHEMA
 from nemesis import NemesisError
 from nemesis.upgrade_trial import check_node
 from support import Cluster
@@ -35,6 +37,14 @@ class Hold(unittest.TestCase):
         node.start()
         wait_until(node.ready, 30, cluster.logs)
 
+    def new_write(self, cluster: Cluster) -> wire.Reply:
+        """Sends a command that needs the newest version."""
+        command = {"range_transaction": {"compare": [{"range": {"first": "k"}, "digest": 1}]}}
+        leader = cluster.leader()
+        with wire.Connection(leader.address, 60, tls=leader.tls) as connection:
+            reply: wire.Reply = connection.write(SCHEMA.encode("Command", command), 30_000)
+        return reply
+
     def test_a_hold_postpones_new_writes_until_every_member_has_released_it(self) -> None:
         cluster = Cluster(3)
         cluster[2].flags = cluster[3].flags = [FLAG, str(MINIMUM)]
@@ -44,15 +54,20 @@ class Hold(unittest.TestCase):
         self.assertRegex(
             self.finding(cluster), f"is {MINIMUM} on node.* 2 and .*3, and the cluster has feature version {MINIMUM}"
         )
+        self.assertRegex(
+            self.new_write(cluster).message,
+            f"feature version {NEWEST}.*held at {MINIMUM} by {FLAG} on node 2 and node 3",
+        )
 
         # A member's hold applies while it is down.
         cluster[2].kill()
         self.restart(cluster, cluster[3], "off")
         cluster.administer("leader", "move", "1")
-        self.assertEqual(cluster[1].says("feature_version"), MINIMUM)
+        self.assertEqual(self.new_write(cluster).code, wire.Code.UNSUPPORTED)
 
         self.restart(cluster, cluster[2], "off")
         wait_until(lambda: all(node.says("feature_version") == NEWEST for node in cluster), 30, cluster.logs)
+        self.assertTrue(self.new_write(cluster).ok)
         self.assertEqual(self.finding(cluster), "")
 
     def test_a_hold_above_the_active_version_is_reported(self) -> None:
@@ -69,7 +84,7 @@ class Hold(unittest.TestCase):
         cluster.wait_ready()
         cluster.administer("backup", str(backup))
         self.restart(cluster, node, MINIMUM)
-        self.assertEqual(node.says("feature_version"), NEWEST)
+        self.assertTrue(self.new_write(cluster).ok)
         self.assertIn(too_late, self.finding(cluster))
 
         node.kill()

@@ -7,6 +7,7 @@
 #include "client/proto/limits.h"
 #include "client/proto/wire.pb.h"
 #include "tests/property/command_generator.h"
+#include "tests/property/model/digest_model.h"
 
 namespace quorate::property {
 namespace {
@@ -313,6 +314,31 @@ void LimitedDeletes(Script& script) {
   }
 }
 
+// The digests of a key and of a range, before and after a touch.
+void DigestsBesideTouches(Script& script) {
+  const raft::Index first = script.next_index();
+  script.Put("a", "v");
+  script.Put("b", "v", {.ttl_us = kScriptTtlUs});
+  const std::uint64_t of_key = DigestWith(0, {.mod_index = first});
+  const std::uint64_t of_range =
+      DigestWith(of_key, {.mod_index = first + 1, .deadline_us = 1 + kScriptTtlUs});
+  for (const char* touched : {"absent", "b", "a"}) {
+    script.Add([&](wire::Command& command) {
+      command.mutable_touch()->set_key(touched);
+      command.mutable_touch()->set_ttl_us(2 * kScriptTtlUs);
+    });
+    for (const bool is_range : {false, true}) {
+      script.Transact([&](wire::RangeTransaction& transaction) {
+        wire::RangeCompare& compare = *transaction.add_compare();
+        compare.mutable_range()->set_first("a");
+        if (is_range) compare.mutable_range()->set_last("c");
+        compare.set_digest(is_range ? of_range : of_key);
+        transaction.add_then()->mutable_put()->set_key("committed");
+      });
+    }
+  }
+}
+
 // The limit on visited bytes, and the prices of a put and of a read that follows it.
 void NamedLongValues(Script& script) {
   for (const std::size_t parts : {wire::kMaxTransactionParts, wire::kMaxTransactionParts + 1}) {
@@ -505,6 +531,7 @@ std::vector<NamedLog> ScriptedLogs(std::uint32_t version) {
                                 {"blind-puts", BlindPuts},
                                 {"limited-deletes", LimitedDeletes},
                                 {"named-long-values", NamedLongValues},
+                                {"digests", DigestsBesideTouches},
                                 {"versions", VersionsWithoutHistory},
                                 {"expiry", ExpiryAndLeaseIds},
                                 {"idempotency", RepeatedIdempotencyKey},

@@ -15,10 +15,11 @@ struct WriteContext {
   raft::Index index = 0;
   std::uint64_t session = 0;
   std::uint64_t clock_us = 0;
-  bool has_ttls = false;  // these five depend on the feature version
+  bool has_ttls = false;  // these flags depend on the feature version
   bool has_leases = false;
   bool has_bounded_work = false;
   bool has_range_updates = false;
+  bool has_digests = false;
   bool has_version_23 = false;
   const HistoryModel& history;
   const LeaseModel& leases;

@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/proto/limits.h"
+#include "tests/property/model/digest_model.h"
 #include "tests/property/model/result_limit_model.h"
 
 namespace quorate::property {
@@ -49,6 +50,13 @@ bool UsesVersion13(const wire::RangeTransaction& transaction) {
   return std::any_of(transaction.compare().begin(), transaction.compare().end(), compares) ||
          std::any_of(transaction.then().begin(), transaction.then().end(), writes) ||
          std::any_of(transaction.otherwise().begin(), transaction.otherwise().end(), writes);
+}
+
+bool UsesDigest(const wire::RangeTransaction& transaction) {
+  const auto nests = [](const wire::RangeOperation& one) { return UsesDigest(one.transaction()); };
+  return std::ranges::any_of(transaction.compare(), &wire::RangeCompare::has_digest) ||
+         std::ranges::any_of(transaction.then(), nests) ||
+         std::ranges::any_of(transaction.otherwise(), nests);
 }
 
 bool IsValidPut(const wire::RangePut& put) {
@@ -260,6 +268,11 @@ class RangeExecutor {
     if (compare.has_count()) {
       return Satisfies(std::uint64_t{records.size()} <=> compare.count(), compare.relation());
     }
+    if (compare.has_digest()) {
+      std::uint64_t digest = 0;
+      for (const KeyAndRecord& one : records) digest = DigestWith(digest, one.second.head);
+      return Satisfies(digest <=> compare.digest(), compare.relation());
+    }
     if (compare.has_number()) {
       const auto holds = [&](std::int64_t number) {
         return Satisfies(number <=> compare.number(), compare.relation());
@@ -412,6 +425,7 @@ void ExecuteOnRanges(const wire::RangeTransaction& transaction, const WriteConte
     int parts = 0;
     if (!IsValidShape(transaction, context.has_version_23, 1, parts) ||
         (!context.has_range_updates && UsesVersion13(transaction)) ||
+        (!context.has_digests && UsesDigest(transaction)) ||
         std::cmp_greater(parts, wire::kMaxRangeTransactionParts) ||
         transaction.ByteSizeLong() > wire::kMaxRangeTransactionBytes) {
       throw Refused{Outcome::kRejected};

@@ -33,6 +33,7 @@ constexpr std::uint32_t kRangeOpeningVersion = 22;
 constexpr std::uint32_t kVisitPricesVersion = 22;
 constexpr std::uint32_t kOneTransactionVersion = 23;
 constexpr std::uint32_t kCommitKeyVersion = 23;
+constexpr std::uint32_t kDigestsVersion = 24;
 constexpr std::size_t kTokenBytes = 16;
 
 void Reject(Applied& answer, Outcome outcome, std::uint64_t have = 0) {
@@ -403,6 +404,7 @@ WriteContext StateModel::ContextOf(const wire::Command& command, raft::Index ind
           .has_leases = feature_version_ >= kHistoryVersion,
           .has_bounded_work = feature_version_ >= kBoundedWorkVersion,
           .has_range_updates = feature_version_ >= kRangeUpdatesVersion,
+          .has_digests = feature_version_ >= kDigestsVersion,
           .has_version_23 = feature_version_ >= kOneTransactionVersion,
           .history = history_,
           .leases = leases_,

@@ -27,6 +27,7 @@ wire::ScanPage Example() {
     item.set_value(std::string(size, '\0'));
     item.set_mod_index(size == 1 ? ~std::uint64_t{0} : size + 1);
     if (size % 2 == 0) item.set_ttl_us(size == 0 ? wire::kMaxKeyTtlUs : size * 1000);
+    if (item.has_ttl_us()) item.set_deadline_us(kClockUs + item.ttl_us());
     item.set_attached(size % 3 == 1);
     item.set_create_index(size == 1 ? ~std::uint64_t{0} : size);
     item.set_version(item.create_index());
@@ -48,7 +49,7 @@ TEST(ScanPageWriter, IsReadByTheGeneratedParser) {
     writer.Add(item.key(),
                {.mod_index = item.mod_index(),
                 .owner = item.attached() ? 9U : 0U,
-                .deadline_us = item.has_ttl_us() ? kClockUs + item.ttl_us() : 0,
+                .deadline_us = item.deadline_us(),
                 .create_index = item.create_index(),
                 .version = item.version(),
                 .lease = item.lease()},
