@@ -42,6 +42,7 @@ add_library(quorate_client STATIC
   operations/access.cc operations/administration.cc operations/make_call.cc operations/members.cc
   operations/history.cc operations/leases.cc operations/range_transaction.cc operations/sessions.cc operations/writes.cc
   recipes/blocking.cc recipes/key_ranges.cc recipes/lease_keeper.cc recipes/snapshot.cc recipes/transact.cc recipes/txn_attempt.cc
+  recipes/ttl_reads.cc
   recipes/election.cc recipes/key_follower.cc recipes/lock.cc recipes/lock_errors.cc recipes/lock_keys.cc
   recipes/lock_monitor.cc recipes/lock_queue.cc recipes/mirror.cc recipes/mirror_wait.cc recipes/update.cc recipes/watch.cc
   recipes/delete_all.cc recipes/next_page.cc recipes/operation_report.cc recipes/scan_progress.cc recipes/whole_range.cc

@@ -268,9 +268,9 @@ void TakeKeyResults(wire::RangeTransactionResult& result, TransactionReply& out)
   }
 }
 
-std::optional<milliseconds> TtlOf(const wire::ReplyHeader& message) {
-  if (!message.has_ttl_us()) return std::nullopt;
-  return std::chrono::floor<milliseconds>(microseconds(message.ttl_us()));
+KeyTtl TtlOf(const wire::ReplyHeader& message) {
+  if (!message.has_ttl_us()) return {};
+  return {std::chrono::floor<milliseconds>(microseconds(message.ttl_us())), message.deadline_us()};
 }
 
 }  // namespace

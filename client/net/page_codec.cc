@@ -2,6 +2,8 @@
 
 #include <chrono>
 #include <cstddef>
+#include <cstdint>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
@@ -16,6 +18,8 @@ namespace {
 
 bool DecodeScanItem(std::string_view message, Item& out) {
   using Fields = wire::ScanPage::Item;
+  std::optional<std::uint64_t> ttl_us;
+  std::uint64_t deadline_us = 0;
   wire::FieldCursor field(message);
   while (field.Next()) {
     switch (field.tag()) {
@@ -29,7 +33,10 @@ bool DecodeScanItem(std::string_view message, Item& out) {
         out.revision = field.number();
         break;
       case wire::VarintTag(Fields::kTtlUsFieldNumber):
-        out.ttl = std::chrono::milliseconds(field.number() / 1000);
+        ttl_us = field.number();
+        break;
+      case wire::VarintTag(Fields::kDeadlineUsFieldNumber):
+        deadline_us = field.number();
         break;
       case wire::VarintTag(Fields::kAttachedFieldNumber):
         out.attached = field.number() != 0;
@@ -50,6 +57,7 @@ bool DecodeScanItem(std::string_view message, Item& out) {
         break;
     }
   }
+  if (ttl_us) out.ttl = KeyTtl(std::chrono::milliseconds(*ttl_us / 1000), deadline_us);
   return field.intact();
 }
 

@@ -43,6 +43,8 @@ void FillRangeCompare(wire::RangeCompare& out, const RangeCompare& from) {
       return out.set_count(from.number);
     case Target::kUnchangedSince:
       return out.set_unchanged_since(from.number);
+    case Target::kDigest:
+      return out.set_digest(from.number);
   }
 }
 

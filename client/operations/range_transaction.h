@@ -13,6 +13,9 @@ namespace quorate::internal {
 inline constexpr Operation kExecute{.name = "transaction", .has_plain_form = true};
 inline constexpr Operation kExecuteRange{.name = "range_transaction"};
 inline constexpr Operation kTransactCommit{.name = kExecuteRange.name, .is_commit = true};
+// A commit without writes.
+inline constexpr Operation kTransactCheck{
+    .name = kExecuteRange.name, .is_commit = true, .repeatable = true};
 
 RangeTransaction ToRangeTransaction(const Transaction& transaction);
 

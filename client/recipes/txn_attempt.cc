@@ -13,9 +13,15 @@ namespace quorate {
 namespace internal {
 namespace {
 
-Item ItemOfPut(const RangePut& put, bool keys_only) {
+// `stored` is the key in the snapshot, or null. Only a put that keeps the expiry needs it.
+Item ItemOfPut(const RangePut& put, const Item* stored, bool keys_only) {
   Item item{.key = put.key, .value = keys_only ? "" : put.value, .lease = put.lease};
   if (put.ttl.count() != 0) item.ttl = put.ttl;
+  if (put.keep_expiry && stored != nullptr) {
+    item.ttl = stored->ttl;
+    item.attached = stored->attached;
+    item.lease = stored->lease;
+  }
   return item;
 }
 
@@ -40,7 +46,11 @@ bool TxnAttempt::Require(Validation<ErrorPtr> valid) {
 
 Result<TxnAttempt::Items> TxnAttempt::Read(const SnapshotQuery& query) {
   Result<Items> items = reader_(query);
-  if (!items) failure_ = items.error();
+  if (items) {
+    ttl_reads_.Track(*items, /*is_scan=*/query.keys.empty());
+  } else {
+    failure_ = items.error();
+  }
   return items;
 }
 
@@ -48,7 +58,9 @@ Result<TxnAttempt::Items> TxnAttempt::Get(const std::vector<std::string>& keys) 
   SnapshotQuery query;
   for (const std::string& key : keys) {
     if (Require(ValidateKey(key)) && increments_.contains(key)) ResolveIncrements(RangeOfKey(key));
-    if (!puts_.contains(key) && !deleted_.Contains(key)) query.keys.push_back(key);
+    const auto put = puts_.find(key);
+    const bool needs_read = put != puts_.end() ? put->second.keep_expiry : !deleted_.Contains(key);
+    if (needs_read) query.keys.push_back(key);
   }
   if (failure_) return tl::make_unexpected(*failure_);
   Result<Items> stored = query.keys.empty() ? Items() : Read(query);
@@ -56,15 +68,21 @@ Result<TxnAttempt::Items> TxnAttempt::Get(const std::vector<std::string>& keys) 
 
   std::map<std::string_view, const Item*> by_key;
   for (const Item& item : *stored) by_key.emplace(item.key, &item);
+  const auto find = [&by_key](std::string_view key) -> const Item* {
+    const auto found = by_key.find(key);
+    return found != by_key.end() ? found->second : nullptr;
+  };
+  for (const std::string& key : query.keys) {
+    const Item* const item = find(key);
+    read_keys_.emplace(key, item != nullptr ? item->revision : 0);
+  }
   Items items;
   for (const std::string& key : keys) {
+    const Item* const item = find(key);
     if (const auto put = puts_.find(key); put != puts_.end()) {
-      items.push_back(ItemOfPut(put->second, /*keys_only=*/false));
-    } else if (const auto found = by_key.find(key); found != by_key.end()) {
-      read_keys_.emplace(key, found->second->revision);
-      items.push_back(*found->second);
-    } else if (!deleted_.Contains(key)) {
-      read_keys_.emplace(key, 0);
+      items.push_back(ItemOfPut(put->second, item, /*keys_only=*/false));
+    } else if (item != nullptr) {
+      items.push_back(*item);
     }
   }
   return items;
@@ -74,12 +92,17 @@ void TxnAttempt::Merge(const Range& range, Items stored, bool keys_only, Items& 
   auto put = puts_.lower_bound(range.first);
   const auto add_puts_below = [&](std::string_view last) {
     for (; put != puts_.end() && IsBelow(put->first, last); ++put) {
-      out.push_back(ItemOfPut(put->second, keys_only));
+      out.push_back(ItemOfPut(put->second, nullptr, keys_only));
     }
   };
   for (Item& item : stored) {
     add_puts_below(item.key);
-    if (!puts_.contains(item.key) && !deleted_.Contains(item.key)) out.push_back(std::move(item));
+    if (put != puts_.end() && put->first == item.key) {
+      out.push_back(ItemOfPut(put->second, &item, keys_only));
+      ++put;
+    } else if (!deleted_.Contains(item.key)) {
+      out.push_back(std::move(item));
+    }
   }
   add_puts_below(range.last);
 }
@@ -185,6 +208,13 @@ void TxnAttempt::DeleteRange(const Range& range) {
   deleted_.Add(range);
 }
 
+// A single read of one key always shows one state.
+bool TxnAttempt::NeedsTtlCheck() const {
+  const bool has_one_read =
+      ttl_reads_.reads() == 1 && read_keys_.size() == 1 && read_ranges_.ranges().empty();
+  return !has_one_read && ttl_reads_.any_used();
+}
+
 RangeTransaction TxnAttempt::Commit() const {
   RangeTransaction commit;
   // A key with the same revision has the same value, and that comparison needs no history.
@@ -195,12 +225,17 @@ RangeTransaction TxnAttempt::Commit() const {
   for (const auto& [first, last] : read_ranges_.ranges()) {
     commit.When(RangeCompare::UnchangedSince(Range{first, last}, snapshot_.index));
   }
+  if (has_writes()) AddWrites(commit);
+  ttl_reads_.AddComparisons(commit);
+  return commit;
+}
+
+void TxnAttempt::AddWrites(RangeTransaction& commit) const {
   for (const auto& [first, last] : deleted_.ranges()) {
     commit.Then(RangeDelete{KeyIfSingle(first, last)});
   }
   for (const auto& [key, put] : puts_) commit.Then(put);
   for (const auto& [key, by] : increments_) commit.Then(Change::Increment(key, by));
-  return commit;
 }
 
 // A key never returns to an earlier revision, but an absent key can become absent again.

@@ -13,6 +13,7 @@
 
 #include "client/common/validation.h"
 #include "client/recipes/key_ranges.h"
+#include "client/recipes/ttl_reads.h"
 #include "client/types/errors.h"
 #include "quorate/range_transaction.h"
 #include "quorate/transact.h"
@@ -54,7 +55,10 @@ class TxnAttempt {
   bool has_writes() const {
     return !aborted_ && !(puts_.empty() && increments_.empty() && deleted_.ranges().empty());
   }
-  // The transaction that applies the writes if all reads still have the same answers.
+  // TTLs have no history, so one may be newer than the snapshot. True if only a commit can show
+  // that the used ones belong to the same state as the other reads.
+  bool NeedsTtlCheck() const;
+  // The transaction that applies any writes if all reads still have the same answers.
   RangeTransaction Commit() const;
   // True if the commit's writes falsify its own comparisons forever, so that at most one copy of it
   // can succeed.
@@ -69,11 +73,13 @@ class TxnAttempt {
   void ReadAndIncrement(const std::string& key, std::int64_t by);
   // Appends the keys of `range` as this transaction sees them, given those of the snapshot.
   void Merge(const Range& range, Items stored, bool keys_only, Items& out) const;
+  void AddWrites(RangeTransaction& commit) const;
 
   const Token snapshot_;
   const Reader reader_;
   std::map<std::string, std::uint64_t, std::less<>> read_keys_;  // to revisions; 0: absent
   KeyRanges read_ranges_;
+  TtlReads ttl_reads_;
   std::map<std::string, RangePut, std::less<>> puts_;
   KeyRanges deleted_;                                            // contains no key of `puts_`
   std::map<std::string, std::int64_t, std::less<>> increments_;  // of keys without another write

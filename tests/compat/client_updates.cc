@@ -1,5 +1,8 @@
 // The calls and options of 0.8.0. Compiling this file is the test.
+#include <chrono>
+#include <optional>
 #include <variant>
+#include <vector>
 
 #include "quorate/client.h"
 
@@ -20,6 +23,15 @@ std::int64_t UseBuilder(Client& client, const Lock& lock) {
 void UseTransact(Txn& txn) {
   txn.Increment("n", 1);
   txn.Put("k", "v", TxnPutOptions{.keep_expiry = true}.KeepExpiry());
+}
+
+// Up to 0.22.0, `ttl` was a std::optional.
+std::optional<std::chrono::milliseconds> UseTtls(Txn& txn, UpdateOptions& options) {
+  const Result<GetReply> got = txn.Get("k");
+  const Result<std::vector<Item>> items = txn.Scan(Range::All());
+  options.ttl = got->ttl;
+  if (items->front().ttl == std::nullopt || got->ttl.get()) return std::nullopt;
+  return items->front().ttl;
 }
 
 bool UseNames(Client& client) {

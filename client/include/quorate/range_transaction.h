@@ -61,6 +61,7 @@ struct RangeCompare {
     kValue,
     kCount,
     kUnchangedSince,
+    kDigest,  // of revisions and expiry times. Only Transact() can compute one
   };
   KeyOrRange keys{};
   Target target = Target::kRevision;

@@ -12,6 +12,7 @@
 
 #include "quorate/certificate.h"
 #include "quorate/explanation.h"
+#include "quorate/key_ttl.h"
 #include "quorate/level.h"
 #include "quorate/options.h"
 #include "quorate/string_arg.h"
@@ -80,7 +81,7 @@ struct GetReply : ReadReply {
   bool found = false;
   std::string value{};         // empty if not found
   std::uint64_t revision = 0;  // index of the write that made the value; 0 if not found
-  std::optional<std::chrono::milliseconds> ttl{};  // what is left of its time; absent: it stays
+  KeyTtl ttl{};                // the remaining time; empty: the key has no TTL
   // For keys that have history, the write that created the key, and the number of its versions
   // since then, from 1. Both are 0 for other keys.
   std::uint64_t create_revision = 0;
@@ -92,7 +93,7 @@ struct Item {
   std::string key{};
   std::string value{};
   std::uint64_t revision = 0;
-  std::optional<std::chrono::milliseconds> ttl{};  // as in GetReply
+  KeyTtl ttl{};  // as in GetReply
   // The key is deleted when a session ends. Set by scans and multi-gets.
   bool attached = false;
   std::uint64_t create_revision = 0;  // these three are as in GetReply

@@ -12,8 +12,7 @@
 // at one revision if no key or range that was read has changed since the snapshot. Otherwise the
 // function runs again, so it should have no side effects.
 //
-// Touch() changes no revision, so it causes no conflict. A transaction that deletes a key because
-// of its TTL commits even if the key was renewed meanwhile.
+// Touch() causes a conflict only if the function has looked at that key's `ttl` (key_ttl.h).
 #pragma once
 
 #include <chrono>
@@ -52,8 +51,7 @@ struct TxnScanOptions {
 struct TxnPutOptions {
   std::chrono::milliseconds ttl{0};  // these two are as in WriteOptions
   std::uint64_t lease = 0;
-  // The key keeps the remaining TTL, the lease and the session that it has at the commit. The
-  // transaction's own later reads do not show them.
+  // The key keeps the remaining TTL, the lease and the session that it has at the commit.
   bool keep_expiry = false;
 
   TxnPutOptions& Ttl(std::chrono::milliseconds value) { return ttl = value, *this; }

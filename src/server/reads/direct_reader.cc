@@ -99,8 +99,7 @@ class DirectReader final : public gateway::NodeReader {
   void Complete(const ReadContext& context, const AnyOptions& options, const Granted& granted,
                 Found found, ReadReply& reply);
   // Returns false if this thread cannot tell the remaining time.
-  bool FindTtl(const Granted& granted, std::uint64_t deadline_us,
-               std::optional<milliseconds>& ttl) const;
+  bool FindTtl(const Granted& granted, std::uint64_t deadline_us, KeyTtl& ttl) const;
 
   const std::shared_ptr<DirectReads::Channel> channel_;
   NodeCondition node_;
@@ -204,8 +203,7 @@ void DirectReader::Complete(const ReadContext& context, const AnyOptions& option
 }
 
 // The state has the latest stamp, which may be newer than the condition.
-bool DirectReader::FindTtl(const Granted& granted, std::uint64_t deadline_us,
-                           std::optional<milliseconds>& ttl) const {
+bool DirectReader::FindTtl(const Granted& granted, std::uint64_t deadline_us, KeyTtl& ttl) const {
   if (deadline_us == 0) return true;
   if (!node_.cluster_clock_us) return false;
   const raft::Duration elapsed = std::max(granted.read.judged - node_.sampled, raft::Duration(0));

@@ -1,7 +1,6 @@
 // Reads one short page of a scan for a thread that must not wait.
 #pragma once
 
-#include <chrono>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
@@ -24,7 +23,7 @@ struct ShortPage {
 class ShortPageReader {
  public:
   // Converts a record's deadline, or returns false.
-  using FindTtl = std::function<bool(std::uint64_t, std::optional<std::chrono::milliseconds>&)>;
+  using FindTtl = std::function<bool(std::uint64_t, KeyTtl&)>;
 
   // Returns nullopt after any error, and if the page needs the disk, a long sort, or a long walk
   // over keys that it does not return. The state must have applied the index of an as-of level.
