@@ -39,6 +39,7 @@ RECIPES = {
     "no-last-position": {"workload": "etcd-quiet", "nemeses": "rolling-restart", "hold": 2, "rate": 100,
                          "by": ["etcd-quiet-stops"]},
     "unchanged-misses-inserts": {"workload": "transact", "nemeses": "none", "by": ["serializable"]},
+    "used-ttl-ignored": {"workload": "library", "nemeses": "none", "rate": 100, "by": ["library-writes"]},
     "blind-put-under-prefix": {"workload": "all-features", "nemeses": "none", "by": ["answers", "states"]},
     "lease-ends-early": {"workload": "all-features", "nemeses": "none", "by": ["leases"]},
     "ready-without-quorum": {"workload": "register", "nemeses": "isolate-leader", "hold": 8, "by": ["health"]},

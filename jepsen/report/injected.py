@@ -26,6 +26,7 @@ EXPECTED = {
     "ignored-summary": ("etcd-quiet-ends",),
     "no-last-position": ("etcd-quiet-stops",),
     "unchanged-misses-inserts": ("phantom",),
+    "used-ttl-ignored": ("library-writes",),
     "blind-put-under-prefix": ("answers", "states"),
     "lease-ends-early": ("leases",),
     "ready-without-quorum": ("ready-but-failing",),

@@ -69,6 +69,8 @@ constexpr std::array kControls = {
           "a put under the history prefix does not keep the record that it replaces"},
     Named{"unchanged-misses-inserts", InjectedBug::kUnchangedMissesInserts,
           "a transaction does not notice inserts into a range that it read"},
+    Named{"used-ttl-ignored", InjectedBug::kUsedTtlIgnored,
+          "a transaction commits although a TTL that it used has changed"},
     Named{"lease-ends-early", InjectedBug::kLeaseEndsEarly,
           "a keep-alive does not extend its lease"},
     Named{"deferred-twice", InjectedBug::kDeferredTwice,

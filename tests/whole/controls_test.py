@@ -36,6 +36,7 @@ SAMPLE = (
     "ignored-summary",
     "no-last-position",
     "unchanged-misses-inserts",
+    "used-ttl-ignored",
     "blind-put-under-prefix",
     "lease-ends-early",
     "ready-without-quorum",

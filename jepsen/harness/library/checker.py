@@ -6,7 +6,7 @@ import itertools
 from collections.abc import Callable
 
 from harness import outcome
-from harness.library import holds, reads, unversioned, watches, writes
+from harness.library import holds, reads, touches, unversioned, watches, writes
 from harness.library.ledger import Json, Ledger, Problems
 from harness.neighbours.health import Health
 
@@ -29,6 +29,7 @@ def _rules(health: Health | None) -> dict[str, Rules]:
             "clear": [writes.cleared],
             "unversioned-put": [unversioned.found],
             "unversioned-compare": [unversioned.comparison],
+            "touched": [touches.conflict],
         },
         "library-tokens": {kind: [reads.tokens] for kind in ("read", "write", "page", "hold")},
         "library-reads": {"read": [reads.freshness, reads.contents]},

@@ -26,7 +26,7 @@ struct RoleKind {
   int pause_ms;           // at most, between two rounds
 };
 
-constexpr std::array<RoleKind, 19> kRoles = {{
+constexpr std::array<RoleKind, 20> kRoles = {{
     {"a write", WriteOnce, 2, 200},
     {"a session's write", WriteInSession, 2, 200},
     {"a long write", WriteBallast, 2, 1500},
@@ -34,6 +34,7 @@ constexpr std::array<RoleKind, 19> kRoles = {{
     {"a closing client", WriteAndClose, 1, 2000},
     {"Update or Transact", UpdateOrTransact, 6, 400},
     {"a transaction with repeated writes", WriteKeysRepeatedly, 2, 600},
+    {"a transaction beside a touch", TransactBesideTouch, 1, 600},
     {"a key without history", UseKeyWithoutHistory, 1, 400},
     {"a get", ReadKeys, 4, 150},
     {"a scan", ScanRange, 6, 200},

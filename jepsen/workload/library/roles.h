@@ -25,6 +25,9 @@ void UpdateOrTransact(const Actor& actor);
 // rewrites.cc
 void WriteKeysRepeatedly(const Actor& actor);
 
+// touches.cc
+void TransactBesideTouch(const Actor& actor);
+
 // unversioned.cc
 void UseKeyWithoutHistory(const Actor& actor);
 

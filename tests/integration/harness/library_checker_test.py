@@ -51,6 +51,7 @@ AS_RANGE = {"call": "ExecuteRange"}
 BLIND_PUT = {"f": "unversioned-put", "key": "plain", "puts": 0, "found": None}
 NO_VERSION = {"f": "unversioned-compare", "key": "plain", "puts": 2, "greater_than": 1}
 VERSION_1 = NO_VERSION | {"holds": False, "index": 5}
+TOUCHED = {"f": "touched", "key": "plain", "expires": False, "committed": True}
 KEPT = {"f": "kept", "key": ELECTION, "index": 10, "attached": True}
 PAGE = {
     "f": "page",
@@ -101,6 +102,9 @@ CORRECT = [
     NO_VERSION,
     VERSION_1 | {"puts": 0},
     VERSION_1 | {"greater_than": 0, "holds": True},
+    TOUCHED,
+    TOUCHED | {"saw_ttl": False},
+    TOUCHED | {"saw_ttl": True, "committed": False},
     KEPT,
     SCAN | {"max_age": 0, "guarantees": True},
     SCAN | LATER | {"max_age": 1000},
@@ -137,6 +141,8 @@ BROKEN = {
         ("its found", BLIND_REWRITE),
         ("writing a key twice", REJECTED_REWRITE),
         ("writing a key twice", REJECTED_REWRITE | AS_RANGE),
+        ("before a touch", TOUCHED | {"saw_ttl": True}),
+        ("not used the TTL", TOUCHED | {"committed": False}),
         ("found is True", BLIND_PUT | {"found": True}),
         ("found is False", BLIND_PUT | {"found": False, "puts": 1}),
         ("invented", VERSION_1),

@@ -100,6 +100,7 @@ RECORDED = {
     "ignored-summary": ("An etcd watch was cancelled", "etcd-quiet-ends:"),
     "no-last-position": ("A node stopped without telling", "etcd-quiet-stops:"),
     "unchanged-misses-inserts": ("A transaction missed a concurrent insert", "serializable:phantom"),
+    "used-ttl-ignored": ("A write of the library", "library-writes:"),
     "blind-put-under-prefix": ("Writes returned wrong results", "answers: states: watches: past: leases:"),
     "lease-ends-early": ("A lease ended too early", "leases: states: watches:"),
     "ready-without-quorum": ("A node reported ready", "availability: health:ready-but-failing"),
