@@ -92,12 +92,11 @@ void DeclareIdentity(Declaration& declare, Flags& flags) {
               "dry run, which prints the last log entry and the confirmation code to pass here");
   declare
       .AddSwitch(
-          "short-revisions", flags.short_revisions,
-          "Keep revisions at 14 digits after --restore or --recover-alone, for etcd clients that "
-          "round longer numbers, such as APISIX. This is the default if any member has "
-          "--etcd-addr. With =false on any member, they get 15 digits. That is necessary if the "
-          "backup is older than a restore with long revisions, or if the cluster averaged over "
-          "65,536 writes a second")
+          "short-revisions", options.short_revisions,
+          "Keep revisions at 14 digits after --restore or --recover-alone, which is the default. "
+          "With =false on any member, they get 15 digits, which some etcd clients round, such as "
+          "APISIX. That is necessary if the backup is older than a restore with long revisions, or "
+          "if the cluster averaged over 65,536 writes a second")
       .HiddenWhileEmpty();
   declare
       .AddParsed(

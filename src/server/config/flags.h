@@ -15,7 +15,6 @@ namespace quorate::server {
 struct Flags {
   ServerOptions options;
   std::string join;
-  bool short_revisions = false;
   std::string advertise_http_addr;
   std::string advertise_etcd_addr;
   std::string tls;

@@ -68,8 +68,8 @@ struct ServerOptions {
   std::vector<HostPort> join;  // peer addresses of the cluster that a new node joins
   std::string restore;         // backup to restore on first boot, or empty
   std::string recover_alone;   // directory name that confirms forcing a new cluster, or empty
-  // Whether a restored or recovered cluster keeps indexes of 14 digits. Empty without the flag.
-  std::optional<bool> short_revisions;
+  // Whether a restored or recovered cluster keeps indexes of 14 digits.
+  bool short_revisions = true;
 
   HostPort peer_address;               // listen address
   HostPort client_address;             // listen address

@@ -29,7 +29,6 @@ class EtcdUrls {
   }
   // Returns an empty string if the member has no known URL.
   std::string Find(raft::NodeId member) const;
-  bool empty() const { return urls_.empty(); }
 
   // Returns the text for the file if a URL has changed since the last call.
   std::optional<std::string> TakeUnsaved();

@@ -2,19 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
-#include <string>
 
-#include "src/server/peer/etcd_urls.h"
-#include "storage/files/checksummed_text.h"
 #include "storage/files/first_index.h"
 
 namespace quorate::server {
 namespace {
-
-bool KnowsEtcdMembers(const std::string& data_dir, storage::FileSystem& files) {
-  const std::string path = data_dir + "/" + EtcdUrls::kFileName;
-  return !EtcdUrls(storage::ReadChecksummedText(files, path).value_or("")).empty();
-}
 
 void LogFirstIndex(raft::Index first_index, bool short_rule,
                    std::chrono::system_clock::time_point now, Logger& log) {
@@ -36,27 +28,11 @@ void LogFirstIndex(raft::Index first_index, bool short_rule,
 
 }  // namespace
 
-std::optional<bool> PrefersShortRevisions(const ServerOptions& options,
-                                          storage::FileSystem& files) {
-  if (options.short_revisions) return options.short_revisions;
-  const bool recovers_etcd_cluster =
-      !options.recover_alone.empty() && KnowsEtcdMembers(options.data_dir, files);
-  if (options.etcd.enabled() || recovers_etcd_cluster) return true;
-  return std::nullopt;
-}
-
 // The long rule prevails, because it never starts below an earlier incarnation.
-bool FirstIndexChooser::UsesShortRule() const {
-  const auto is_preferred = [this](bool short_revisions) {
-    return std::ranges::any_of(
-        preferences_, [&](const auto& member) { return member.second == short_revisions; });
-  };
-  return !is_preferred(false) && (is_preferred(true) || history_.awaits_first_entry());
-}
-
 raft::Index FirstIndexChooser::Choose() const {
   const auto now = std::chrono::system_clock::now();
-  const bool short_rule = UsesShortRule();
+  const bool short_rule =
+      std::ranges::all_of(preferences_, [](const auto& member) { return member.second; });
   const raft::Index first_index =
       history_.awaits_first_entry()
           ? storage::FirstIndexAfterConversion(history_.imported_through, now, short_rule)

@@ -38,7 +38,6 @@ struct Recovered {
   storage::OpenStateMachine open;
   storage::OpenStateMachine open_for_rebuild;
   std::optional<storage::ApplyStop> last_stop;
-  std::optional<bool> short_revisions;  // the result of PrefersShortRevisions()
   bool state_lost = false;              // the database must be rebuilt from a snapshot
   bool database_set_aside = false;
   RollbackState evidence;

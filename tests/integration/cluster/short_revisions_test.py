@@ -1,10 +1,9 @@
-"""The first index after a restore or a forced recovery: its number of digits, and that it rises."""
+"""The first index and term after a restore or a forced recovery: both rise, and the index has few digits."""
 
 import json
 import subprocess
 import unittest
 
-from cluster import wait_until
 from support import OK, Cluster
 
 SHORT, LONG = "--short-revisions", "--short-revisions=false"
@@ -47,10 +46,8 @@ class Revisions(unittest.TestCase):
     def test_a_member_that_does_not_lead_decides_the_rule(self):
         backup = self.back_up(self.start([]))
         for others, last, digits in (
-            ([], [ETCD], 14),
-            ([], [SHORT], 14),
-            ([ETCD], [], 14),
-            ([ETCD], [ETCD, LONG], 15),
+            ([], [], 14),
+            ([], [LONG], 15),
             ([SHORT], [LONG], 15),
         ):
             last_has_led = True
@@ -61,33 +58,26 @@ class Revisions(unittest.TestCase):
                 restored.stop()
 
     def test_long_revisions_stay_long(self):
-        restored = self.start([], backup=self.back_up(self.start([])))
+        restored = self.start([LONG], backup=self.back_up(self.start([])))
         first = self.write(restored)
-        again = self.start([ETCD], backup=self.back_up(restored))
+        again = self.start([], backup=self.back_up(restored))
         self.assertGreater(self.write(again), first)
         self.assertIn("revisions cannot be short", again[1].log_text())
 
     def test_each_restore_and_recovery_starts_higher_whichever_backup_it_uses(self):
         oldest = self.back_up(self.start([]))
-        for flags, digits in (([ETCD], 14), ([], 15)):
+        for flags, digits in (([], 14), ([LONG], 15)):
             first = self.start(flags, backup=oldest)
             indexes = [self.write(first)]
             newer = self.back_up(first)
-            for backup in (newer, newer, oldest):
-                indexes.append(self.write(self.start(flags, backup=backup)))
+            for backup, port in ((newer, []), (newer, [ETCD]), (oldest, [])):
+                indexes.append(self.write(self.start(flags + port, backup=backup)))
             for _ in range(2):
-                self.recover_alone(first)
+                self.recover_alone(first, *flags)
                 indexes.append(self.write(first))
-            indexes.append(self.write(self.start(flags, backup=oldest)))
+            indexes.append(self.write(self.start([*flags, ETCD], backup=oldest)))
             self.assertEqual(indexes, sorted(set(indexes)))
             self.assertEqual({len(str(index)) for index in indexes}, {digits})
-
-    def test_a_forced_recovery_remembers_that_a_lost_member_served_etcd(self):
-        for flags, digits in (((), 14), ((LONG,), 15)):
-            cluster = self.start([], [ETCD])
-            wait_until((cluster[1].data_dir / "ETCD_URLS").exists, 20, cluster.logs)
-            self.recover_alone(cluster, *flags)
-            self.assertEqual(len(str(self.write(cluster))), digits)
 
 
 if __name__ == "__main__":
