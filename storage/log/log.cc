@@ -461,7 +461,7 @@ Result<std::vector<raft::Entry>> SegmentedLog::Read(raft::Index first, raft::Ind
 }  // namespace
 
 Status Log::Create(FileSystem& files, const std::string& directory, const LogOptions& options,
-                   const raft::SnapshotMark& start) {
+                   const raft::SnapshotMark& start, raft::Term term) {
   QUORATE_RETURN_IF_ERROR(CheckOptions(options));
   const Result<std::vector<std::string>> names = files.List(directory);
   if (!names) return Forward(names);
@@ -473,7 +473,7 @@ Status Log::Create(FileSystem& files, const std::string& directory, const LogOpt
   SegmentHeader header;
   header.capacity = std::max<std::uint64_t>(std::min(options.segment_bytes, kFirstSegmentBytes),
                                             *header_bytes);
-  header.hard_state.term = start.position.term;
+  header.hard_state.term = std::max(term, start.position.term);
   header.last = header.start = start.position;
   header.salt = SaltOf(1, options.salt);
   header.configuration = start.configuration;

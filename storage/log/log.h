@@ -64,9 +64,9 @@ class Log {
  public:
   // Makes an empty, durable log in `directory`, which must exist and hold no segment.
   // It starts behind `start`: nowhere in a new cluster ({0, 0} and the founding configuration), or
-  // where a backup was taken; the term is that of the position.
+  // where a backup was taken; the term is that of the position, unless `term` is higher.
   static Status Create(FileSystem& files, const std::string& directory, const LogOptions& options,
-                       const raft::SnapshotMark& start);
+                       const raft::SnapshotMark& start, raft::Term term = 0);
 
   struct Opened;
   // Recovers. kCorrupt: durable bytes are damaged, and the message says which segment and offset,

@@ -209,6 +209,17 @@ class PreviousRelease(unittest.TestCase):
             self.assertIn(b"--behind-is-fine", done.stderr)
             self.assertEqual(run([*command, "--behind-is-fine"]).returncode, 0)
 
+    def test_one_new_member_gives_a_restored_cluster_a_high_term_and_short_revisions(self) -> None:
+        original = self.enterContext(Cluster(1, flags=[HOLD, str(FEATURE_VERSION)]))
+        backup = original.directory / "backup"
+        original.wait_ready()
+        original.administer("backup", str(backup))
+        cluster = Cluster(3, flags=["--restore", str(backup)])
+        cluster[2].binary = cluster[3].binary = self.old
+        self.enterContext(cluster).wait_ready()
+        reply = json.loads(output_of(cluster, "--json", "put", "key", "value"))
+        self.assertEqual([len(str(reply[field])) for field in ("term", "index")], [12, 14])
+
     def test_both_releases_restore_converted_etcd_data_to_the_same_state(self) -> None:
         directory = unpack(self, "etcd-3.6-3.7")
         backup = directory / "etcd.backup"

@@ -117,7 +117,8 @@ class RealFiles(Conversion):
                 with self.subTest(version=version, name=name):
                     report = self.convert(directory / name)
                     self.assertEqual({field: report[field] for field in wanted}, wanted)
-                    self.assertGreater(report["term"], expected["header"]["raft_term"])
+                    if (version, name) != ("3.4", "snapshot.db"):  # That file has no term.
+                        self.assertGreaterEqual(report["term"], expected["header"]["raft_term"])
                     self.assertEqual(report["bytes"], self.backup.stat().st_size)
                     self.assertEqual("--cluster-id" in str(report["warnings"]), name == "snapshot.db")
 
@@ -377,13 +378,13 @@ class RestoredCluster(Conversion):
 
     def test_an_empty_store_keeps_its_identity(self):
         etcd, cluster_id = EtcdBuilder(), 2**64 - 3
-        etcd.buckets["meta"] = {b"term": struct.pack(">Q", 5 * 10**6), b"storageVersion": b"3.6.0"}
+        etcd.buckets["meta"] = {b"term": struct.pack(">Q", 2**50), b"storageVersion": b"3.6.0"}
         self.convert(etcd.encode(), "--cluster-id", hex(cluster_id))
         self.assertTrue(self.backup.read_bytes().startswith(b"quorate backup 2\n"))
         subprocess.run([BIN / "quorate-inspect", "backup", self.backup, "--verify"], check=True, capture_output=True)
         header = self.restore().call("Put", key="a").header
         self.assertEqual(header.cluster_id, cluster_id)
-        self.assertGreater(header.raft_term, 6 * 10**6)
+        self.assertGreater(header.raft_term, 2**50)  # far ahead of the clock
         self.assertEqual(self.gateway().call("kv/range", key=b64("a"))["header"]["cluster_id"], str(cluster_id))
         self.assertEqual(len(self.events(self.watch(1), header.revision)), 1)
         for form in (cluster_id, f"{cluster_id:x}", float(cluster_id)):

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "src/format/backups.h"
+#include "src/format/column_width.h"
 #include "tools/cluster/member_links.h"
 #include "tools/common/command.h"
 #include "tools/common/nodes.h"
@@ -150,8 +151,16 @@ std::string PlacementCells(const std::vector<NodeReport>& reports, const std::st
 
 void PrintTable(const std::vector<NodeReport>& reports,
                 const std::map<std::uint64_t, std::uint64_t>& lags, const JoinFailures& failures) {
-  std::printf("%4s  %-13s %6s %6s %10s %10s %6s %7s %7s %8s %6s %6s %6s %7s  %-8s %4s %s%s\n", "ID",
-              "ROLE", "TERM", "LEADER", "COMMIT", "APPLIED", "LAG", "AGE", "BOUND", "CONFIRM",
+  // Terms and indexes have many digits after a restore.
+  const int term_width = ColumnWidth(6, reports, [](const NodeReport& one) {
+    return std::to_string(one.status ? one.status->term : 0);
+  });
+  const int index_width = ColumnWidth(10, reports, [](const NodeReport& one) {
+    return std::to_string(one.status ? one.status->commit : 0);
+  });
+  std::printf("%4s  %-13s %*s %6s %*s %*s %6s %7s %7s %8s %6s %6s %6s %7s  %-8s %4s %s%s\n", "ID",
+              "ROLE", term_width, "TERM", "LEADER", index_width, "COMMIT", index_width, "APPLIED",
+              "LAG", "AGE", "BOUND", "CONFIRM",
               "LOG", "DATA", "FREE", "UPTIME", "VERSION", "FEAT",
               PlacementCells(reports, "ZONE", "PRIORITY").c_str(), "ADDRESS");
   for (const NodeReport& report : reports) {
@@ -170,11 +179,11 @@ void PrintTable(const std::vector<NodeReport>& reports,
         PlacementCells(reports, status.zone.empty() ? "-" : Escape(status.zone),
                        std::to_string(status.leader_priority));
     std::printf(
-        "%4s  %s%-13s%s %6lu %6s %10lu %10lu %6lu %7s %7s %8s %6s %6s %6s %7s  %-8s %4u %s%s%s%s\n",
+        "%4s  %s%-13s%s %*lu %6s %*lu %*lu %6lu %7s %7s %8s %6s %6s %6s %7s  %-8s %4u %s%s%s%s\n",
         id.c_str(), leads ? Colour(STDOUT_FILENO, "32").c_str() : "",
         learns ? status.member.c_str() : status.role.c_str(),
-        leads ? NoColour(STDOUT_FILENO).c_str() : "", status.term, leader.c_str(), status.commit,
-        status.applied, lags.at(report.id), Age(status.age).c_str(),
+        leads ? NoColour(STDOUT_FILENO).c_str() : "", term_width, status.term, leader.c_str(),
+        index_width, status.commit, index_width, status.applied, lags.at(report.id), Age(status.age).c_str(),
         Age(status.local_bound).c_str(), UsualConfirmation(status).c_str(),
         Bytes(status.disk.log_bytes).c_str(), Bytes(status.disk.database_bytes).c_str(),
         Bytes(status.disk.free_bytes).c_str(), Uptime(status.uptime).c_str(),

@@ -18,8 +18,6 @@ namespace {
 
 // Each past change costs two rows, which the cluster removes again when the retention has passed.
 constexpr std::size_t kMaxConvertedChanges = 1'000'000;
-// Covers the elections that etcd may have held after the file was written.
-constexpr std::uint64_t kTermMargin = 1'000'000;
 // Leaves room below 2^53, where indexes and terms must stay.
 constexpr std::uint64_t kMaxPosition = std::uint64_t{1} << 52;
 constexpr std::size_t kQuotedKeyBytes = 120;
@@ -94,11 +92,11 @@ Status SurveyChanges(const Input& input, bool verbose, Survey& survey) {
   changes.Report(survey);
   requests.Report(survey.warnings);
   const auto revision = std::max<std::uint64_t>({*last, input.meta.compacted, 1});
-  const std::uint64_t term = std::max(input.meta.term, input.wal.term);
+  const auto term = std::max<std::uint64_t>({input.meta.term, input.wal.term, 1});
   if (std::max(revision, term) > kMaxPosition) {
     survey.problems.push_back("etcd's revision or term exceeds " + std::to_string(kMaxPosition));
   }
-  survey.position = {revision, term + kTermMargin};
+  survey.position = {revision, term};
   return {};
 }
 

@@ -11,7 +11,7 @@
 namespace quorate::convert {
 
 struct Survey {
-  raft::Position position;  // etcd's revision, and a term above etcd's
+  raft::Position position;  // etcd's revision and term. A restore starts above both
   std::uint64_t floor = 1;  // the changes from this revision on become history
   std::vector<EtcdLease> leases;
   AccessRows access;

@@ -1,6 +1,7 @@
 #include "src/node/recovery/force_new_cluster.h"
 
 #include <algorithm>
+#include <chrono>
 #include <span>
 #include <utility>
 #include <vector>
@@ -8,6 +9,7 @@
 #include "storage/files/checksummed_text.h"
 #include "storage/files/copy_on_write.h"
 #include "storage/files/files.h"
+#include "storage/files/first_term.h"
 
 namespace quorate::storage {
 namespace {
@@ -143,7 +145,9 @@ Result<std::string> ForceNewCluster(FileSystem& files, Survivor survivor, raft::
     QUORATE_RETURN_IF_ERROR(
         ReplaceFile(files, staging, kRecoveredName, WithChecksum(Hex(old.uuid) + "\n")));
     DisableCopyOnWrite(log_path);
-    return Log::Create(files, log_path, log_options, start);
+    const raft::Term last_term = survivor.node.log.recovery.hard_state.term;
+    return Log::Create(files, log_path, log_options, start,
+                       FirstTermAfter(last_term, std::chrono::system_clock::now()));
   };
   const std::uint64_t public_cluster_id = lost.cluster_id != 0 ? lost.cluster_id : old.cluster_id;
   const auto made =

@@ -1,10 +1,12 @@
 #include "src/node/recovery/restore.h"
 
+#include <chrono>
 #include <utility>
 
 #include "base/feature_version.h"
 #include "storage/files/backup.h"
 #include "storage/files/files.h"
+#include "storage/files/first_term.h"
 #include "storage/files/input_file.h"
 #include "storage/files/copy_on_write.h"
 
@@ -62,7 +64,8 @@ Result<std::unique_ptr<DataDir>> RestoreBackup(FileSystem& files, const std::str
     QUORATE_RETURN_IF_ERROR(Extract(files, **file, *contents, directory));
     QUORATE_RETURN_IF_ERROR(AdoptDatabase(directory, database, start));
     DisableCopyOnWrite(log_path);
-    return Log::Create(files, log_path, log_options, start);
+    return Log::Create(files, log_path, log_options, start,
+                       FirstTermAfter(start.position.term, std::chrono::system_clock::now()));
   };
   return DataDir::Bootstrap(files, path, expected, uuid, make, contents->manifest.id,
                             contents->manifest.PublicClusterId());

@@ -252,6 +252,18 @@ class Store:
             f"NOTE  the move to Quorate took {time.monotonic() - begun:.1f} s, of which etcd needed {stopping:.1f} s to stop"
         )
 
+    def restore_quorate(self):
+        """Holds elections after a backup, and then restores that backup."""
+        backup = self.directory / "quorate.backup"
+        self.cluster.administer("backup", str(backup))
+        for node in self.cluster:
+            self.cluster.administer("leader", "move", str(node.id))
+        stop(self.cluster)
+        for node in self.cluster:
+            shutil.rmtree(node.data_dir)
+            node.start(bootstrap=True, backup=backup)
+        self.cluster.wait_ready(TIMEOUT)
+
     def abort_move(self, database):
         """Returns to etcd's own data. `database` is the snapshot that was converted, or the leader's database."""
         stop(self.cluster)

@@ -1,4 +1,4 @@
-"""Patroni, which authenticates with a password, keeps its primary while its store moves to Quorate and back."""
+"""Patroni, which authenticates with a password, keeps its primary through a move to Quorate, a restore and a move back."""
 
 import contextlib
 import json
@@ -102,7 +102,8 @@ def judge(store, directory, checks):
         with faults.repeating(sample, SAMPLE_PAUSE):
             for name, move, work_mem in (
                 ("Quorate", lambda: store.move_to_quorate(store.hide_etcd), "6MB"),
-                ("etcd", store.move_to_etcd, "7MB"),
+                ("restored", store.restore_quorate, "7MB"),  # Patroni rejects a lower term than it has seen.
+                ("etcd", store.move_to_etcd, "8MB"),
             ):
                 move()
                 store.await_renewal(original[2])

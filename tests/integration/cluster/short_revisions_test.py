@@ -79,6 +79,26 @@ class Revisions(unittest.TestCase):
             self.assertEqual(indexes, sorted(set(indexes)))
             self.assertEqual({len(str(index)) for index in indexes}, {digits})
 
+    def test_each_restore_and_recovery_has_a_higher_term_but_a_restart_only_holds_an_election(self):
+        original = self.start([])
+        backup = self.back_up(original)
+        terms = [self.term_after_restart(original)]
+        self.assertLess(terms[0], 100)
+        for members in (3, 1):
+            restored = self.start(*[[]] * members, backup=backup)
+            terms.append(restored.leader().says("term"))
+        terms.append(self.term_after_restart(restored))
+        self.assertLess(terms[-1], terms[-2] + 100)
+        self.recover_alone(original)
+        terms.append(original.leader().says("term"))
+        self.assertEqual(terms, sorted(set(terms)))
+
+    def term_after_restart(self, cluster):
+        cluster[1].kill()
+        cluster[1].start()
+        cluster.wait_ready()
+        return cluster.leader().says("term")
+
 
 if __name__ == "__main__":
     unittest.main()

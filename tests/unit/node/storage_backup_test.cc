@@ -96,7 +96,8 @@ class BackupTest : public testing::Test {
     EXPECT_EQ(log.contents.start, (raft::Position{101, 1}));
     EXPECT_EQ(log.contents.last, 101);
     EXPECT_EQ(log.base_configuration, kNew);
-    EXPECT_EQ(log.hard_state, (raft::HardState{1, raft::kNoNode}));
+    EXPECT_GT(log.hard_state.term, 1U);
+    EXPECT_EQ(log.hard_state.vote, raft::kNoNode);
     EXPECT_FALSE(node->finished_install);
   }
 

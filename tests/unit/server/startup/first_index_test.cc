@@ -1,9 +1,11 @@
-// The first index after a restore or a conversion.
+// The first index and term after a restore or a conversion.
 #include "storage/files/first_index.h"
 
 #include <gtest/gtest.h>
 
 #include <chrono>
+
+#include "storage/files/first_term.h"
 
 namespace quorate::storage::first_index_test {
 namespace {
@@ -69,6 +71,19 @@ TEST(FirstIndex, RepeatedConversionsOfRecentRevisionsRise) {
     ASSERT_GE(first, previous + 500);
     previous = first;
   }
+}
+
+TEST(FirstTerm, FollowsTheClockWhicheverBackupIsRestored) {
+  const raft::Term first = FirstTermAfter(3, kNow);
+  EXPECT_EQ(FirstTermAfter(3, kNow + 1s), first + 1'000);
+  EXPECT_EQ(FirstTermAfter(first + 20, kNow + 1s), first + 1'000);
+  const Time late = std::chrono::sys_days(std::chrono::year(2200) / 1 / 1);
+  EXPECT_LT(FirstTermAfter(3, late), kFirstLongIndex);
+}
+
+TEST(FirstTerm, DataAheadOfTheClockGetsAMargin) {
+  const raft::Term last = FirstTermAfter(3, kNow);
+  EXPECT_GT(FirstTermAfter(last, kNow - 24h), last + 1'000);
 }
 
 }  // namespace
