@@ -10,6 +10,7 @@
 #include <utility>
 
 #include "client/proto/frame.h"
+#include "client/proto/freshness.h"
 #include "client/testing/faults/notation.h"
 #include "client/testing/relay/native_calls.h"
 #include "client/testing/relay/native_text.h"
@@ -264,7 +265,7 @@ class NativeConnection {
 
   template <typename Request>
   bool OnRead(const Frame& frame, std::string_view bytes, Request request, ReadCall read) {
-    DescribeLevel(request.freshness(), injector_.treats_strong_reads_as_weak(), read);
+    DescribeLevel(wire::FreshnessOf(request), injector_.treats_strong_reads_as_weak(), read);
     read.timeout = std::chrono::milliseconds(request.header().deadline_ms());
     Pending pending;
     pending.is_weak = read.is_weak;

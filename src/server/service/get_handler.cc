@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "client/proto/freshness.h"
 #include "src/server/protocol/command_validation.h"
 #include "src/server/reads/kept_views.h"
 #include "src/server/reads/key_lookup.h"
@@ -18,7 +19,7 @@ void GetHandler::Handle(const wire::Frame& frame, Request request) {
     return deps_.responder.Reject(request, std::move(valid.error()));
   }
   ReadNeed need;
-  if (!deps_.reads.Parse(request, get_.freshness(), need) ||
+  if (!deps_.reads.Parse(request, wire::FreshnessOf(get_), need) ||
       !deps_.requests.Admit(request, get_.header())) {
     return;
   }

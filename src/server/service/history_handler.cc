@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "client/proto/freshness.h"
 #include "src/server/protocol/command_validation.h"
 #include "src/server/protocol/history_status_codec.h"
 #include "src/server/reads/past_reads.h"
@@ -118,7 +119,7 @@ void HistoryHandler::Handle(const wire::Frame& frame, Request request) {
     }
   }
   ReadNeed need;
-  if (!deps_.reads.Parse(request, history.freshness(), need) ||
+  if (!deps_.reads.Parse(request, wire::FreshnessOf(history), need) ||
       !deps_.requests.Admit(request, history.header())) {
     return;
   }

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "client/proto/freshness.h"
 #include "src/node/replica.h"
 #include "src/server/protocol/command_validation.h"
 #include "src/server/protocol/errors.h"
@@ -126,7 +127,7 @@ void LeaseHandler::Handle(const wire::Frame& frame, Request request) {
     }
   }
   ReadNeed need;
-  if (!deps_.reads.Parse(request, leases.freshness(), need) ||
+  if (!deps_.reads.Parse(request, wire::FreshnessOf(leases), need) ||
       !deps_.requests.Admit(request, leases.header())) {
     return;
   }

@@ -8,6 +8,7 @@
 #include <string>
 #include <utility>
 
+#include "client/proto/freshness.h"
 #include "client/proto/limits.h"
 #include "src/server/protocol/command_validation.h"
 #include "src/server/protocol/errors.h"
@@ -184,7 +185,7 @@ void MultiGetHandler::Handle(const wire::Frame& frame, Request request) {
     return deps_.responder.Reject(request, std::move(valid.error()));
   }
   ReadNeed need;
-  if (!deps_.reads.Parse(request, multi_get->freshness(), need) ||
+  if (!deps_.reads.Parse(request, wire::FreshnessOf(*multi_get), need) ||
       !deps_.requests.Admit(request, multi_get->header())) {
     return;
   }

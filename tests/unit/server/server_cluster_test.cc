@@ -107,6 +107,28 @@ TEST_F(ServerCluster, ASessionReadsItsOwnWritesOnEveryNode) {
   }
 }
 
+TEST_F(ServerCluster, AReadWithoutALevelIsStrong) {
+  RawClient reader(port(Other(1)));
+  reader.Hello();
+  const auto check = [&reader](wire::FrameType type, auto request, const std::string& body) {
+    const wire::ReplyHeader absent = reader.Call(type, request, body);
+    EXPECT_FALSE(absent.has_error()) << absent.error().message();
+    EXPECT_TRUE(absent.certificate().via_leader());
+    request.mutable_freshness();
+    const wire::ReplyHeader empty = reader.Call(type, request, body);
+    EXPECT_FALSE(empty.has_error()) << empty.error().message();
+    EXPECT_FALSE(empty.certificate().via_leader());
+  };
+  wire::MultiGetRequest multi;
+  multi.add_keys("k");
+  check(wire::FrameType::kGet, wire::GetRequest(), "k");
+  check(wire::FrameType::kGet, wire::GetRequest(), "k");  // the node reuses its message
+  check(wire::FrameType::kMultiGet, multi, "");
+  check(wire::FrameType::kScan, wire::ScanRequest(), "");
+  check(wire::FrameType::kHistory, wire::HistoryRequest(), "");
+  check(wire::FrameType::kLeases, wire::LeaseRequest(), "");
+}
+
 TEST_F(ServerCluster, BoundedReadsAreServedLocallyAndSayHowOldTheyAre) {
   RawClient reader(port(Other(1)));
   reader.Hello();

@@ -69,6 +69,7 @@ TEST_F(ServerMemory, IdleWatchesStopOnlyTheirOwnConnection) {
   EXPECT_EQ(hog->Put("own", std::string(wire::kMaxValueBytes, 'v')).error().code(),
             wire::OVERLOADED);
   wire::GetRequest get;
+  get.mutable_freshness();  // eventual
   get.mutable_header()->set_deadline_ms(kShortDeadlineMs);
   EXPECT_EQ(hog->Call(wire::FrameType::kGet, get, "large").error().code(), wire::OVERLOADED);
   command.mutable_keep_session()->set_id(session);
@@ -130,7 +131,9 @@ class ServerMemoryWaits : public ServerMemory {
 
 TEST_F(ServerMemoryWaits, AReadWaitsAndIsRepeated) {
   Fill();
-  hog_->Send(wire::FrameType::kGet, kWaiter, wire::GetRequest(), "large");
+  wire::GetRequest eventual;
+  eventual.mutable_freshness();
+  hog_->Send(wire::FrameType::kGet, kWaiter, eventual, "large");
   EXPECT_TRUE(hog_->Get("now").found());
   ASSERT_FALSE(bystander_->Put("large", "newer").has_error());
   EXPECT_EQ(EndWatches(), "newer");

@@ -133,6 +133,7 @@ TEST_F(ServerRequests, ScansThatNobodyWaitsForAnyMoreTakeNoRoomForEver) {
   ASSERT_TRUE(client.SendBytes(burst));
   for (int i = 0; i < kKeys; ++i) ASSERT_TRUE(client.Receive()) << i;
   wire::ScanRequest scan;
+  scan.mutable_freshness();  // eventual
   scan.set_first("key");
   scan.set_count_only(true);
   scan.set_max_items(100000);

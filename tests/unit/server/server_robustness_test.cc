@@ -298,7 +298,8 @@ TEST_F(ServerRobustness, AnEagerReaderGetsEveryAnswer) {
   RawClient client(port());
   client.Hello();
   ASSERT_FALSE(client.Put("big", std::string(100'000, 'b')).has_error());
-  wire::GetRequest request;  // eventual: answered while the frames are taken
+  wire::GetRequest request;
+  request.mutable_freshness();  // eventual: answered while the frames are taken
   std::string burst;
   constexpr int kRequests = 200;
   for (int i = 0; i < kRequests; ++i) {

@@ -195,7 +195,8 @@ class RawClient {
   }
   wire::ReplyHeader Get(const std::string& key, std::string* value = nullptr, bool strong = true) {
     wire::GetRequest request;
-    if (strong) request.mutable_freshness()->set_max_age_us(0);
+    wire::Freshness& freshness = *request.mutable_freshness();
+    if (strong) freshness.set_max_age_us(0);
     return Call(wire::FrameType::kGet, request, key, value);
   }
 
