@@ -388,6 +388,10 @@ Result<DeleteRangeReply> Client::DeleteAll(const Range& range, const WriteOption
   return Wait(*loop_, core_, MakeDeleteAll(range, o));
 }
 
+Result<DeleteRangeReply> Client::DeleteAllInSteps(const Range& range, const WriteOptions& o) {
+  return Wait(*loop_, core_, MakeDeleteAllInSteps(range, o));
+}
+
 Result<NodeStatus> Client::Status(StringViewArg endpoint, const CallOptions& o) {
   return Wait<NodeStatus>(*loop_, core_, MakeStatus(endpoint, o));
 }

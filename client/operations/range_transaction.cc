@@ -224,12 +224,17 @@ CallPtr NewBlindPuts(const std::vector<Change>& puts, const WriteOptions& o) {
 }
 
 CallPtr NewAtomicDelete(const Range& range, const WriteOptions& o) {
+  static constexpr Operation kDeleteAll{.name = kExecuteRange.name, .is_delete_all = true};
+  Validation<ErrorPtr> valid = ValidateRange(range);
+  // Swapped bounds are a mistake, but a transaction would take them for an empty range.
+  if (valid && !range.last.empty() && range.first > range.last) {
+    valid = Invalid("the range is empty: `first` is not before `last`");
+  }
   wire::Command command;
   wire::RangeTransaction& transaction = *command.mutable_range_transaction();
-  auto valid =
-      FillRangeTransaction(transaction, RangeTransaction().Then(RangeDelete{.keys = range}), 1);
+  FillKeyRange(*transaction.add_then()->mutable_delete_()->mutable_range(), range);
   transaction.set_max_deleted_bytes(wire::kMaxAtomicDeleteBytes);
-  return NewEncodedTransaction(kExecuteRange, command, std::move(valid), o);
+  return NewEncodedTransaction(kDeleteAll, command, std::move(valid), o);
 }
 
 std::optional<std::string> EncodeRangeTransaction(const RangeTransaction& transaction) {

@@ -26,7 +26,7 @@ CallPtr NewTransaction(const Operation& operation, const RangeTransaction& trans
 // Only the key, the value and the TTL of each put are used.
 CallPtr NewBlindPuts(const std::vector<Change>& puts, const WriteOptions& o);
 
-// A transaction that deletes the range, or fails with kTooLarge above kMaxAtomicDeleteBytes.
+// The transaction of DeleteAll(), which fails with kTooLarge beyond the limits in limits.h.
 CallPtr NewAtomicDelete(const Range& range, const WriteOptions& o);
 
 // Returns nullopt if the transaction cannot be encoded. The leader checks its size.

@@ -69,11 +69,21 @@ bool Attaches(const wire::RangeTransaction& transaction) {
   return false;
 }
 
+// Release 0.22.0 sends this limit, and a repeat must match across releases.
+std::uint64_t FingerprintOfDeleteAll(const std::string& encoded) {
+  constexpr std::uint64_t kHashedLimit = 1920 << 10;
+  Command command;
+  static_cast<void>(command.ParseFromString(encoded));
+  command.mutable_range_transaction()->set_max_deleted_bytes(kHashedLimit);
+  return Fnv1a64(command.SerializeAsString());
+}
+
 // A repeat in another session must not report that it has attached a key.
 std::uint64_t FingerprintOf(const Operation& operation, const std::string& encoded,
                             const WriteOptions& o) {
   // Each run of a transaction's function may write something else.
   if (operation.is_commit) return Fnv1a64("transact");
+  if (operation.is_delete_all) return FingerprintOfDeleteAll(encoded);
   Command command;
   const bool attaches = o.session && (o.attach || !command.ParseFromString(encoded) ||
                                       Attaches(command.range_transaction()));

@@ -42,10 +42,11 @@ inline constexpr std::size_t kMaxRangeTransactionParts = 4'096;  // including al
 inline constexpr std::size_t kMaxRangeTransactionDepth = 16;
 inline constexpr std::size_t kMaxRangeResultBytes = 1920 << 10;  // of the encoded result
 inline constexpr std::size_t kResultBytesPerRecord = 128;        // for max_result_bytes
-// DeleteAll() deletes a range of up to this size at one index, counted as max_deleted_bytes is. A
-// larger delete would hold up other writes, and its etcd watch response could exceed the 4 MiB that
-// gRPC clients accept by default.
-inline constexpr std::size_t kMaxAtomicDeleteBytes = 1920 << 10;
+// A transaction with max_deleted_bytes deletes at most this much of keys, each with the overhead.
+// An etcd watch receives them in one response. That stays below the 4 MiB that gRPC clients accept
+// by default, and a node with the smallest --memory can hold its events.
+inline constexpr std::size_t kMaxDeletedKeyBytes = 4 << 20;
+inline constexpr std::size_t kBytesPerDeletedKey = 96;
 inline constexpr std::size_t kMaxVisitedKeys = 100'000;          // by one command
 inline constexpr std::size_t kMaxVisitedBytes = 64 << 20;        // of their keys and values
 inline constexpr std::size_t kMaxTrimmedChanges = 1'000;         // by one command
@@ -66,6 +67,9 @@ inline constexpr std::size_t kMaxLeases = 1'000'000;
 inline constexpr std::size_t kMaxLeasesPerUser = 100'000;  // except for administrators
 // Only a range transaction can write a value above kMaxValueBytes, but every reader must accept it.
 inline constexpr std::size_t kMaxStoredValueBytes = kMaxRangeTransactionBytes;
+// The max_deleted_bytes of DeleteAll(). It covers 1,000 of the longest keys with 8 MiB of values. A
+// node with 512 MiB can still hold the events of an etcd watch with previous values.
+inline constexpr std::size_t kMaxAtomicDeleteBytes = 12'320 << 10;
 inline constexpr std::size_t kMaxPeerFrameBytes = 8 << 20;  // between nodes
 
 }  // namespace quorate::wire

@@ -1,24 +1,14 @@
-// The parts of Client::DeleteAll(), for the command line and the gateways.
+// The error of a range that is too large for Client::DeleteAll(), in the words of each interface.
 #pragma once
 
-#include <cstdint>
+#include <string_view>
 
-#include "quorate/client.h"
+#include "quorate/result.h"
 
 namespace quorate::internal {
 
-// Such bounds are a mistake. A range delete rejects them, but a transaction sees an empty range.
-inline bool IsInverted(const Range& range) {
-  return !range.last.empty() && range.first > range.last;
-}
-
-// Deletes the whole range if one transaction can, within kMaxAtomicDeleteBytes, and otherwise its
-// first `max_keys` keys. Each further step is a DeleteRange() with IdempotencyKeyOfStep(), from 1.
-Result<DeleteRangeReply> DeleteWholeOrFirstStep(Client& client, const Range& range,
-                                                std::uint32_t max_keys, const WriteOptions& o);
-
-// Like AsyncDeleteAll(), for a range that is known to exceed one range transaction.
-void AsyncDeleteInSteps(Client& client, const Range& range, const WriteOptions& o,
-                        Handler<DeleteRangeReply> done);
+// If a delete has failed for the size of its range, its error says how to delete it in steps.
+// `how` is an instruction, such as "add --step 1000". Any other error is returned as it is.
+Error AdviseSteps(Error error, std::string_view how, bool has_idempotency_key);
 
 }  // namespace quorate::internal

@@ -198,6 +198,7 @@ void CheckLater(Client& client) {
   const auto deleted = client.DeleteAll(range);
   CHECK("DeleteAll", deleted && deleted->deleted >= 3);
   CHECK("DeleteRangeReply::steps", deleted && deleted->steps == 1);
+  SUCCEEDS("DeleteAllInSteps", client.DeleteAllInSteps(range));
   CHECK("Options", Options().WaitForNodes().Timeout(1s).wait_for_nodes);
   CheckCompoundDurations();
   CheckTimeToLive(client);

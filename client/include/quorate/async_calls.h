@@ -114,6 +114,11 @@ class AsyncCalls {
                                       std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
+  auto AsyncDeleteAllInSteps(const Range& range, const WriteOptions& o, CompletionToken&& token) {
+    return Initiate<DeleteRangeReply>(MakeDeleteAllInSteps(range, o),
+                                      std::forward<CompletionToken>(token));
+  }
+  template <typename CompletionToken>
   [[nodiscard]] auto AsyncOpenSession(const SessionOptions& options, const CallOptions& o,
                                       CompletionToken&& token) {
     return Initiate<Session>(MakeOpenSession(options, o), std::forward<CompletionToken>(token));
@@ -309,6 +314,10 @@ class AsyncCalls {
   template <typename CompletionToken>
   auto AsyncDeleteAll(const Range& range, CompletionToken&& token) {
     return AsyncDeleteAll(range, {}, std::forward<CompletionToken>(token));
+  }
+  template <typename CompletionToken>
+  auto AsyncDeleteAllInSteps(const Range& range, CompletionToken&& token) {
+    return AsyncDeleteAllInSteps(range, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
   [[nodiscard]] auto AsyncOpenSession(CompletionToken&& token) {
@@ -556,6 +565,8 @@ class AsyncCalls {
                                                               const ScanOptions& o);
   static internal::ComposedOperationPtr<DeleteRangeReply> MakeDeleteAll(const Range& range,
                                                                         const WriteOptions& o);
+  static internal::ComposedOperationPtr<DeleteRangeReply> MakeDeleteAllInSteps(
+      const Range& range, const WriteOptions& o);
   static internal::CallPtr MakeNextChanges(const Range& range, const WatchOptions& o);
   static internal::ComposedOperationPtr<Token> MakeWatch(const Range& range,
                                                          std::function<bool(ChangePage&)> each,

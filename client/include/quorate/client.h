@@ -143,10 +143,12 @@ class Client : public AsyncLeaseCalls {
   // to go on. Several steps together are not atomic.
   Result<DeleteRangeReply> DeleteRange(const Range& range, std::uint32_t max_keys,
                                        const WriteOptions& o = {});
-  // Deletes a range of up to about 2 MB or 14,000 keys at one index. It takes steps for a larger one,
-  // or if the leader is overloaded (DeleteRangeReply::steps). Each has the whole timeout.
-  // After an error, the finished steps stay: call it again.
+  // Deletes the range in one atomic write. kTooLarge: it exceeds about 12 MiB or 37,000 short keys
+  // (docs/reference/limits.md), and nothing was deleted.
   Result<DeleteRangeReply> DeleteAll(const Range& range, const WriteOptions& o = {});
+  // Deletes a range of any size in steps of DeleteRange(), between which other clients may read and
+  // write. Each has the whole timeout. After an error, the finished steps stay: call it again.
+  Result<DeleteRangeReply> DeleteAllInSteps(const Range& range, const WriteOptions& o = {});
   // Reads the key, calls `function` on this thread, and writes its result if the key is unchanged.
   // After a conflict it backs off and starts again. The result is applied at most once.
   // kCompareFailed: every attempt within the timeout met a conflict.

@@ -117,6 +117,7 @@ awaitable<void> OfSeveralCalls(Client& client) {
   EXPECT_TRUE(co_await client.AsyncScanAll(Range::Prefix(kKey), ScanOptions().Level(kEventual),
                                            use_awaitable));
   EXPECT_TRUE(co_await client.AsyncDeleteAll(Range::Prefix(kKey), use_awaitable));
+  EXPECT_TRUE(co_await client.AsyncDeleteAllInSteps(Range::Prefix(kKey), use_awaitable));
 }
 
 TEST(ClientCoroutine, CallsOfSeveralOthersAreLikeAnyOther) {

@@ -138,6 +138,7 @@ void WriteInRevokedSession(Program& p) {
   p.client->AsyncUpdate(p.key, update, {.session = session}, p.Completion());
   p.client->AsyncTransact(transact, {.session = session}, p.Completion());
   p.client->AsyncDeleteAll(p.range(), {.session = session}, p.Completion());
+  p.client->AsyncDeleteAllInSteps(p.range(), {.session = session}, p.Completion());
   p.client->AsyncPut(p.key, "v", {.session = session}, p.Completion());
 }
 // A value and its predecessor do not fit into one page.

@@ -57,6 +57,7 @@ TEST_F(EmptyInput, ARangeWithoutKeysSucceedsAndChangesNothing) {
     EXPECT_EQ(OutcomeOf(client.Transact(scan_and_delete)), "success");
   }
   EXPECT_EQ(client.DeleteAll({"key", "key"}).value().deleted, 0U);
+  EXPECT_EQ(client.DeleteAllInSteps({"key", "key"}).value().deleted, 0U);
   EXPECT_EQ(client.DeleteAll(Range::Key("")).value().deleted, 0U);
   EXPECT_EQ(client.Get("key").value().revision, put.revision);
 }

@@ -3,12 +3,14 @@
 
 #include <boost/asio/use_future.hpp>
 #include <chrono>
+#include <cstdint>
 #include <future>
 #include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "client/common/fnv.h"
 #include "quorate/client.h"
 #include "tests/support/client_test_util.h"
 
@@ -111,19 +113,20 @@ TEST(ClientRange, ForEachEndsWhenItIsEnough) {
   EXPECT_EQ(some.summary->count, 4u);
 }
 
-TEST(ClientRange, DeleteAllTakesAllSteps) {
+TEST(ClientRange, DeleteAllInStepsTakesAllSteps) {
   Store store(0);
   const FakeNode node({}, store.Script());
   Client client(At({node.address()}));
-  const auto gone = client.DeleteAll(Range::All());
+  const auto gone = client.DeleteAllInSteps(Range::All());
   ASSERT_TRUE(gone) << gone.error().detail;
   EXPECT_EQ(gone->deleted, 2007u);
   EXPECT_EQ(gone->steps, 3u);
   EXPECT_TRUE(gone->resume.empty());
 }
 
-TEST(ClientRange, DeleteAllTakesStepsOnlyIfTheyMaySucceed) {
-  for (const wire::Code code : {wire::OVERLOADED, wire::UNSUPPORTED, wire::FROZEN, wire::DENIED}) {
+// The node would accept steps.
+TEST(ClientRange, DeleteAllNeverTakesSteps) {
+  for (const wire::Code code : {wire::TOO_LARGE, wire::OVERLOADED, wire::UNSUPPORTED}) {
     Store store(0);
     const FakeNode node(
         {}, [&, steps = store.Script()](FakeSession& session, const FakeRequest& request) {
@@ -131,37 +134,31 @@ TEST(ClientRange, DeleteAllTakesStepsOnlyIfTheyMaySucceed) {
           steps(session, request);
         });
     Client client(At({node.address()}));
-    const auto gone = client.DeleteAll(Range::All(), {.timeout = std::chrono::seconds(2)});
-    EXPECT_EQ(gone.has_value(), code == wire::OVERLOADED) << code;
+    const std::chrono::milliseconds timeout(code == wire::OVERLOADED ? 300 : 30'000);
+    const auto gone = client.DeleteAll(Range::All(), {.timeout = timeout});
+    ASSERT_FALSE(gone) << code;
+    const bool advises_steps = gone.error().detail.find("DeleteAllInSteps") != std::string::npos;
+    EXPECT_EQ(advises_steps, code == wire::TOO_LARGE) << gone.error().detail;
   }
 }
 
-TEST(ClientRange, AKeyedDeleteAllTakesStepsAfterAnOverloadUnlessItsKeyIsUsed) {
-  for (const bool is_used : {false, true}) {
-    Store store(0);
-    const FakeNode node(
-        {}, [&, steps = store.Script()](FakeSession& session, const FakeRequest& request) {
-          if (request.command().has_range_transaction()) {
-            return session.Refuse(request, wire::OVERLOADED);
-          }
-          if (!is_used) return steps(session, request);
-          wire::ReplyHeader header;
-          header.mutable_error()->set_code(wire::INVALID);
-          header.mutable_error()->set_cause(wire::CAUSE_IDEMPOTENCY_KEY_REUSED);
-          session.Reply(request, header);
-        });
-    Client client(At({node.address()}));
-    WriteOptions options{.timeout = std::chrono::seconds(2)};
-    options.idempotency_key = "once";
-    const auto gone = client.DeleteAll(Range::All(), options);
-    ASSERT_EQ(gone.has_value(), !is_used);
-    if (gone) {
-      EXPECT_EQ(gone->deleted, 2007u);
-    } else {
-      EXPECT_EQ(gone.error().because, ErrorCode::kOverloaded);
-      EXPECT_TRUE(gone.error().earlier_call_unknown);
-    }
-  }
+TEST(ClientRange, AKeyedDeleteAllHasTheFingerprintOfRelease22) {
+  wire::Command earlier;
+  wire::RangeTransaction& transaction = *earlier.mutable_range_transaction();
+  wire::KeyRange& keys = *transaction.add_then()->mutable_delete_()->mutable_range();
+  keys.set_first("a");
+  keys.set_last("b");
+  transaction.set_max_deleted_bytes(1920 << 10);
+  const std::uint64_t fingerprint = Fnv1a64(earlier.SerializeAsString());
+  const FakeNode node({}, [&](FakeSession& session, const FakeRequest& request) {
+    const bool matches = request.command().idempotency().fingerprint() == fingerprint;
+    session.Refuse(request, matches ? wire::TOO_LARGE : wire::INVALID);
+  });
+  Client client(At({node.address()}));
+  const auto gone = client.DeleteAll({"a", "b"}, WriteOptions().IdempotencyKey("once"));
+  ASSERT_FALSE(gone);
+  EXPECT_EQ(gone.error().code, ErrorCode::kTooLarge);
+  EXPECT_NE(gone.error().detail.find("new idempotency key"), std::string::npos);
 }
 
 TEST(ClientRange, EachGoesWithoutWaitingToo) {
@@ -180,7 +177,7 @@ TEST(ClientRange, EachGoesWithoutWaitingToo) {
   const auto all = client.AsyncScanAll(Range::All(), ScanOptions().PageItems(3), use_future).get();
   ASSERT_TRUE(all) << all.error().detail;
   EXPECT_EQ(Keys(all->items), "abcdefghij");
-  EXPECT_EQ(client.AsyncDeleteAll(Range::All(), use_future).get()->deleted, 2007u);
+  EXPECT_EQ(client.AsyncDeleteAllInSteps(Range::All(), use_future).get()->deleted, 2007u);
 }
 
 // The steps of a blocking call run on the calling thread.
