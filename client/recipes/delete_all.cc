@@ -81,10 +81,11 @@ class SteppedDeleteOperation final : public ComposedOperation<DeleteRangeReply> 
 
 }  // namespace
 
-// An argument that is too large names its limit in Error::want. The cluster stores the failure
-// under the idempotency key, so the steps need another.
+// An argument that is too large has another limit in Error::want. The cluster stores the failure
+// under the idempotency key, so the steps need a new one.
 Error AdviseSteps(Error error, std::string_view how, bool has_idempotency_key) {
-  if (error.code != ErrorCode::kTooLarge || error.want != 0 || error.maybe_applied()) return error;
+  const bool concerns_range = error.want == 0 || error.want == wire::kMaxRangeResultBytes;
+  if (error.code != ErrorCode::kTooLarge || !concerns_range || error.maybe_applied()) return error;
   error.detail =
       "the range is too large for one atomic delete, so no key was deleted. To delete it in "
       "steps, which other clients can observe, ";

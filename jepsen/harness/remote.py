@@ -45,7 +45,7 @@ class RemoteCluster:
         """Neither Ctrl-C nor an unreachable cluster may cost the verdict."""
         with undisturbed() as interrupts:
             if self.prefix and (error := self._delete_keys()):
-                command = shlex.join(["quorate", "--endpoints", self.endpoints(), "del", f"--prefix={self.prefix}"])
+                command = shlex.join(["quorate", "--endpoints", self.endpoints(), *self._deletion()])
                 print(
                     f"the test's keys could not be deleted ({error}). Delete them later with: {command}",
                     file=sys.stderr,
@@ -97,10 +97,13 @@ class RemoteCluster:
             raise HarnessError(f"this workload needs history: run `quorate history on --prefix {wanted}`")
         return str(history.get("prefix", ""))
 
+    def _deletion(self) -> list[str]:
+        return ["del", "--step=1000", f"--prefix={self.prefix}"]
+
     def _delete_keys(self) -> str:
         """Returns the last error, or "". The command itself does not repeat a batch whose outcome is unknown."""
         deadline = time.monotonic() + TIMEOUT
-        while error := self._run("del", f"--prefix={self.prefix}")[0].get("error"):
+        while error := self._run(*self._deletion())[0].get("error"):
             if error.get("class") == "final" or time.monotonic() > deadline:
                 return str(error["message"])
             time.sleep(RETRY_PAUSE)

@@ -12,7 +12,7 @@ inline constexpr std::size_t kMaxKeyBytes = 4 << 10;
 inline constexpr std::size_t kMaxPutBytes = 1 << 20;  // a larger value needs a transaction
 inline constexpr std::size_t kMaxTransactionDepth = 16;
 inline constexpr std::size_t kMaxRangeTransactionParts = 4'096;
-inline constexpr std::size_t kMaxAtomicDeleteBytes = 1920 << 10;
+inline constexpr std::size_t kMaxRangeResultBytes = 1920 << 10;
 inline constexpr std::size_t kResultBytesPerRecord = 128;
 
 inline constexpr std::chrono::seconds kMinLeaseTtl{1};

@@ -2,6 +2,7 @@
 #include <string>
 #include <utility>
 
+#include "client/recipes/delete_all.h"
 #include "src/format/arguments.h"
 #include "src/http_api/exchange.h"
 #include "src/http_api/scan_lines.h"
@@ -21,6 +22,16 @@ void GetListedKeys(const Exchange& exchange) {
     respond(std::move(reply));
   };
   exchange.client().AsyncMultiGet(parameters.keys, exchange.read_options(), done);
+}
+
+HttpReply ReplyToRangeDelete(const DeleteRangeReply& gone) {
+  Json json;
+  json["deleted"] = gone.deleted;
+  json["steps"] = gone.steps;
+  AddWriteReply(json, gone.write);
+  HttpReply reply = gateway::JsonReply(json);
+  gateway::AddHeaders(reply, gone.write);
+  return reply;
 }
 
 }  // namespace
@@ -60,18 +71,18 @@ void DeleteKeys(const Exchange& exchange) {
     return exchange.respond(
         gateway::ErrorReply(400, "INVALID", *risk + ": add the yes parameter to confirm"));
   }
-  exchange.client().AsyncDeleteAll(
-      parameters.range(), exchange.write_options(),
-      [respond = exchange.respond](const Result<DeleteRangeReply>& done) {
-        if (!done) return respond(gateway::ErrorReply(done.error()));
-        Json json;
-        json["deleted"] = done->deleted;
-        json["steps"] = done->steps;
-        AddWriteReply(json, done->write);
-        HttpReply reply = gateway::JsonReply(json);
-        gateway::AddHeaders(reply, done->write);
-        respond(std::move(reply));
-      });
+  const WriteOptions options = exchange.write_options();
+  const auto done = [respond = exchange.respond, has_key = !options.idempotency_key.empty()](
+                        const Result<DeleteRangeReply>& gone) {
+    if (gone) return respond(ReplyToRangeDelete(*gone));
+    respond(gateway::ErrorReply(
+        internal::AdviseSteps(gone.error(), "add the steps parameter", has_key)));
+  };
+  if (parameters.steps) {
+    exchange.client().AsyncDeleteAllInSteps(parameters.range(), options, done);
+  } else {
+    exchange.client().AsyncDeleteAll(parameters.range(), options, done);
+  }
 }
 
 }  // namespace quorate::http_api

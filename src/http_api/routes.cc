@@ -31,7 +31,7 @@ const std::vector<Route>& Routes() {
        {"key", "prefix", "from", "to", "separator", "limit", "count", "keys-only", "descending",
         "end-marker", "read", "on-unmet", "sla", "deadline", "node"},
        GetKeys},
-      {"DELETE", "/v1/keys", {"prefix", "from", "to", "yes", "deadline", "node"}, DeleteKeys},
+      {"DELETE", "/v1/keys", {"prefix", "from", "to", "yes", "steps", "deadline", "node"}, DeleteKeys},
       {"GET",
        "/v1/watch",
        {"key", "prefix", "from-key", "to", "from", "return-previous", "max-age", "node"},

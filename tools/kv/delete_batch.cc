@@ -2,18 +2,20 @@
 
 #include <algorithm>
 #include <iterator>
-#include <optional>
 #include <string>
 #include <utility>
 
 #include "client/recipes/delete_all.h"
+#include "client/types/errors.h"
 #include "src/format/input_limits.h"
 
 namespace quorate::tools {
 namespace {
 
-// A repeat with an idempotency key must send the same steps, even from another release.
-constexpr std::uint32_t kDefaultBatchKeys = 500;
+// Such bounds are a mistake. A range delete rejects them, but a transaction sees an empty range.
+bool HasSwappedBounds(const Range& range) {
+  return !range.last.empty() && range.first > range.last;
+}
 
 // Deletes the keys of `range` before `resume`, or all if that is empty. A node rejects the
 // transaction, without a change, if the values exceed one reply.
@@ -32,7 +34,6 @@ DeletedBatch DeleteBefore(Client& client, const Range& range, const std::string&
 
 DeletedBatch DeleteAndReturnBatch(Client& client, const Range& range, std::uint32_t max_keys,
                                   const WriteOptions& options) {
-  if (internal::IsInverted(range)) return {.reply = client.DeleteRange(range, max_keys, options)};
   // A repeat must send the same write, so the bounds cannot depend on the keys that are left.
   if (!options.idempotency_key.empty()) return DeleteBefore(client, range, "", options);
   for (;; max_keys /= 2) {
@@ -49,10 +50,10 @@ DeletedBatch DeleteAndReturnBatch(Client& client, const Range& range, std::uint3
   }
 }
 
-// Returns nothing if the range is too large. Its records are read first, in case that reply is
-// lost.
-std::optional<DeletedBatch> DeleteAndReturnAll(Client& client, const Range& range,
-                                               const WriteOptions& options) {
+// The records are read first, in case the reply is lost. A repeat with an idempotency key returns
+// them again, whatever the range holds by then.
+DeletedBatch DeleteAndReturnAll(Client& client, const Range& range, const WriteOptions& options) {
+  if (!options.idempotency_key.empty()) return DeleteBefore(client, range, "", options);
   constexpr std::uint32_t kPageItems = 10'000;
   std::vector<Item> items;
   std::size_t bytes = 0;
@@ -60,18 +61,20 @@ std::optional<DeletedBatch> DeleteAndReturnAll(Client& client, const Range& rang
   do {
     Result<ScanPage> page =
         client.Scan(rest, {.page_items = kPageItems, .node = options.node, .single_page = true});
-    if (!page) return DeletedBatch{.reply = tl::make_unexpected(std::move(page.error()))};
+    if (!page) return {.reply = tl::make_unexpected(std::move(page.error()))};
     for (const Item& item : page->items) {
       bytes += item.key.size() + item.value.size() + input_limits::kResultBytesPerRecord;
     }
-    if (bytes > input_limits::kMaxAtomicDeleteBytes) return std::nullopt;
+    if (bytes > input_limits::kMaxRangeResultBytes) {
+      return {.reply = tl::make_unexpected(internal::MakeError(
+                  ErrorCode::kTooLarge, ErrorClass::kFinal, "the records exceed one reply", bytes,
+                  input_limits::kMaxRangeResultBytes))};
+    }
     std::ranges::move(page->items, std::back_inserter(items));
     rest.first = std::move(page->resume);
   } while (!rest.first.empty());
   DeletedBatch batch = DeleteBefore(client, range, "", options);
-  if (batch.reply) return batch;
-  if (batch.reply.error().code == ErrorCode::kTooLarge) return std::nullopt;
-  if (batch.reply.error().maybe_applied()) batch.previous = std::move(items);
+  if (!batch.reply && batch.reply.error().maybe_applied()) batch.previous = std::move(items);
   return batch;
 }
 
@@ -79,21 +82,23 @@ std::optional<DeletedBatch> DeleteAndReturnAll(Client& client, const Range& rang
 
 DeletedBatch DeleteBatch(Client& client, const Range& range, std::uint32_t max_keys,
                          WriteOptions options) {
-  if (max_keys == 0) max_keys = kDefaultBatchKeys;
-  if (std::exchange(options.return_previous, false)) {
+  if (std::exchange(options.return_previous, false) && !HasSwappedBounds(range)) {
     return DeleteAndReturnBatch(client, range, max_keys, options);
   }
   return {.reply = client.DeleteRange(range, max_keys, options)};
 }
 
-DeletedBatch DeleteWholeOrFirstBatch(Client& client, const Range& range, WriteOptions options) {
-  if (!std::exchange(options.return_previous, false)) {
-    return {.reply = internal::DeleteWholeOrFirstStep(client, range, kDefaultBatchKeys, options)};
-  }
-  if (options.idempotency_key.empty() && !internal::IsInverted(range)) {
-    if (auto whole = DeleteAndReturnAll(client, range, options)) return *std::move(whole);
-  }
-  return DeleteAndReturnBatch(client, range, kDefaultBatchKeys, options);
+DeletedBatch DeleteWholeRange(Client& client, const Range& range, WriteOptions options) {
+  const bool previous = std::exchange(options.return_previous, false) && !HasSwappedBounds(range);
+  DeletedBatch batch = previous ? DeleteAndReturnAll(client, range, options)
+                                : DeletedBatch{.reply = client.DeleteAll(range, options)};
+  if (batch.reply) return batch;
+  Error& error = batch.reply.error();
+  const bool has_key = !options.idempotency_key.empty();
+  error = previous && has_key
+              ? internal::AdviseSteps(error, "add --step 1000 and omit --idempotency-key", false)
+              : internal::AdviseSteps(error, "add --step 1000", has_key);
+  return batch;
 }
 
 }  // namespace quorate::tools

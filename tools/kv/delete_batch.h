@@ -1,4 +1,4 @@
-// Deletes the first keys of a range atomically.
+// Deletes a range, or its first keys, atomically.
 #pragma once
 
 #include <cstdint>
@@ -14,12 +14,12 @@ struct DeletedBatch {
   std::vector<Item> previous{};
 };
 
-// Like Client::DeleteRange(), where 0 keys mean the default. With WriteOptions::return_previous, it
-// deletes only as many as fit in a reply, or with an idempotency key the whole range.
+// Like Client::DeleteRange(). With WriteOptions::return_previous, it deletes only as many keys as
+// fit in a reply, or with an idempotency key the whole range.
 DeletedBatch DeleteBatch(Client& client, const Range& range, std::uint32_t max_keys,
                          WriteOptions options);
 
-// The batch is the whole range, unless that exceeds one range transaction.
-DeletedBatch DeleteWholeOrFirstBatch(Client& client, const Range& range, WriteOptions options);
+// Like Client::DeleteAll(). With WriteOptions::return_previous, the records must fit in a reply.
+DeletedBatch DeleteWholeRange(Client& client, const Range& range, WriteOptions options);
 
 }  // namespace quorate::tools

@@ -17,22 +17,26 @@
 namespace quorate::tools {
 namespace {
 
-std::string GoOnWith(const Settings& settings, Range left, bool return_previous) {
+std::string GoOnWith(const Settings& settings, Range left, std::uint32_t step,
+                     bool return_previous) {
   if (left.first == std::string(1, '\0')) left.first.clear();  // No key precedes it.
   if (!FitsShellWord(left.first) || !FitsShellWord(left.last)) return "repeat the command";
   std::string command = "run: quorate del";
   if (!left.first.empty() || left.last.empty()) command += " " + ShellKeyOption("--from", left.first);
   command += left.last.empty() ? " --yes" : " " + ShellKeyOption("--to", left.last);
+  command += " --step " + std::to_string(step);
   if (return_previous) command += " --return-previous";
   return command + settings.ConnectionWords();
 }
 
-// `error` is null after an interrupt, and after a failure of stdout.
+// `error` is null after an interrupt, and after a failure of stdout. `step` is 0 for an atomic
+// delete, which has nothing to resume.
 ExitCode BrokenOff(const Settings& settings, const DeleteOutput& output, std::uint64_t deleted,
-                   const Range& left, bool return_previous, const Error* error) {
-  if (!settings.json || !std::cout) {
+                   const Range& left, std::uint32_t step, bool return_previous,
+                   const Error* error) {
+  if (step != 0 && (!settings.json || !std::cout)) {
     PrintError(Grouped(deleted) + " keys deleted so far. To resume, " +
-               GoOnWith(settings, left, return_previous));
+               GoOnWith(settings, left, step, return_previous));
   }
   if (settings.json) {
     Json json;
@@ -60,10 +64,6 @@ ExitCode Finish(const Settings& settings, const DeleteOutput& output, std::uint6
   } else if (!return_previous) {
     std::cout << deleted << '\n' << std::flush;
   }
-  if (steps > 1 && !settings.json) {
-    PrintError("the range was deleted in " + Grouped(steps) +
-               " steps, so readers may have seen a part of it");
-  }
   PrintWriteReply(settings, last);
   return deleted > 0 ? kExitOk : kExitNotFound;
 }
@@ -81,7 +81,7 @@ void AddRangeOptions(Syntax command, Argument key, DeleteRangeArguments& argumen
   range.Option("--to", arguments.to, "End the range at this key (exclusive)")
       .Excludes(key)
       .NotInConfig();
-  range.Option("--step", arguments.step, "Delete the range in atomic steps of this many keys")
+  range.Option("--step", arguments.step, "Delete the range in steps of this many keys")
       .Between(1, 1000)
       .HiddenWhileEmpty();
   range
@@ -115,13 +115,13 @@ ExitCode DeleteRange(const Settings& settings, Interrupt& interrupt, const std::
         .return_previous = previous,
         .node = options.node,
         .idempotency_key = IdempotencyKeyOfStep(options.idempotency_key, number)};
-    const auto [step, items] = number == 0 && arguments.step == 0
-                                   ? DeleteWholeOrFirstBatch(client, left, write)
+    const auto [step, items] = arguments.step == 0
+                                   ? DeleteWholeRange(client, left, write)
                                    : DeleteBatch(client, left, arguments.step, write);
     if (!step) {
       progress.Clear();
       RescueItems("these keys may have been deleted, and had these values just before", items);
-      return BrokenOff(settings, output, deleted, left, previous, &step.error());
+      return BrokenOff(settings, output, deleted, left, arguments.step, previous, &step.error());
     }
     deleted += step->deleted;
     const bool printed = output.PrintPrevious(items);
@@ -134,7 +134,7 @@ ExitCode DeleteRange(const Settings& settings, Interrupt& interrupt, const std::
     if (!shares_terminal) progress.Update(deleted, 0);
     if (interrupt.raised() || !printed) {
       progress.Clear();
-      return BrokenOff(settings, output, deleted, left, previous, nullptr);
+      return BrokenOff(settings, output, deleted, left, arguments.step, previous, nullptr);
     }
   }
 }

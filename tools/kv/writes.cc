@@ -295,13 +295,13 @@ Command AddDelete(Syntax app) {
   AddReturnPrevious(del, *arguments);
   AddRangeOptions(del, key, arguments->range);
   del.Footer(
-      "Without --step, a range of up to about 2 MB or 14,000 keys is normally deleted at one index.\n"
-      "Otherwise a message reports the number of atomic steps (--json: steps). If a step fails,\n"
-      "repeat the command, or run the one that the error message suggests.\n"
+      "A range is deleted atomically. Above about 12 MiB or 37,000 short keys, or 1,920 KiB with\n"
+      "--return-previous, no key is deleted. --step deletes a range of any size, but other clients can\n"
+      "read and write between the steps. If a step fails, run the command that the error suggests.\n"
       "A range prints the number of deleted keys, or with --return-previous their KEY<tab>VALUE\n"
       "lines (--json: previous_items). If stdout fails or a step's outcome is unknown, its records\n"
       "are printed on stderr. With both --return-previous and --idempotency-key, the range is one\n"
-      "step, and no key is deleted if the values exceed 1,920 KiB.\n"
+      "step, whatever --step says.\n"
       "To delete every key, use --prefix '' --yes.\n"
       "Exit codes: 0 deleted, 3 no key found.\n"
       "Examples:\n"
@@ -309,6 +309,7 @@ Command AddDelete(Syntax app) {
       "  quorate del --prefix session/\n"
       "  quorate del session/ --prefix\n"
       "  quorate del --prefix jobs/ --return-previous\n"
+      "  quorate del --prefix logs/ --step 1000\n"
       "  quorate del --from bash --to bc");
   return Make(del, arguments, Delete);
 }

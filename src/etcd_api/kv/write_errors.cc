@@ -13,13 +13,19 @@
 namespace quorate::etcd_api::kv {
 namespace {
 
+// Every other kTooLarge of a transaction names its limit.
+bool VisitsTooMuch(const Error& error) {
+  return error.code == ErrorCode::kTooLarge && error.want == 0;
+}
+
 Status TooMuchVisitedStatus(const Error& error) {
   Status status = OwnError(
       Code::kInvalidArgument,
       "the ranges of this request hold more than " + std::to_string(wire::kMaxVisitedKeys) +
           " keys or " + std::to_string(wire::kMaxVisitedBytes >> 20) +
-          " MiB, so nothing was changed. Send it in parts, or delete outside a transaction and "
-          "without prev_kv");
+          " MiB, so nothing was changed. Use smaller ranges, or delete in steps, which other "
+          "clients can observe: run `quorate del` with --step 1000, or send a DeleteRange without "
+          "prev_kv and with the metadata `quorate-steps: true`");
   status.detail = quorate::ToString(error);
   return status;
 }
@@ -85,11 +91,6 @@ void FailAfterCheckingPuts(const ExchangePtr& exchange, pb::TxnRequest request, 
 }
 
 }  // namespace
-
-// Every other kTooLarge of a transaction names its limit.
-bool VisitsTooMuch(const Error& error) {
-  return error.code == ErrorCode::kTooLarge && error.want == 0 && !error.maybe_applied();
-}
 
 void FailWrite(const ExchangePtr& exchange, const pb::TxnRequest& request, Form form,
                const Error& error) {

@@ -11,9 +11,6 @@
 
 namespace quorate::etcd_api::kv {
 
-// True if the transaction changed nothing because its ranges hold too many keys or bytes.
-bool VisitsTooMuch(const Error& error);
-
 // Ends the call, now or later.
 void FailWrite(const ExchangePtr& exchange, const pb::TxnRequest& request, Form form,
                const Error& error);

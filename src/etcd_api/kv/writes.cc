@@ -10,7 +10,6 @@
 #include <vector>
 
 #include "client/proto/limits.h"
-#include "client/recipes/delete_all.h"
 #include "src/etcd_api/kv/responses.h"
 #include "src/etcd_api/kv/selection.h"
 #include "src/etcd_api/kv/write_errors.h"
@@ -30,11 +29,9 @@ constexpr std::size_t kMaxTxnsWithValues = 2;
 constexpr std::size_t kMaxSharedRepliesWithValues = 4;
 
 // Each step takes a revision. If one fails after others, the error reports an unknown outcome.
-void DeleteInSteps(const ExchangePtr& exchange, const pb::DeleteRangeRequest& request) {
-  const KeyOrRange keys = Select(*exchange->keys, request.key(), request.range_end());
-  internal::AsyncDeleteInSteps(
-      exchange->client(), Range{keys.first, keys.last.value_or(BoundAfter(keys.first))},
-      exchange->options<WriteOptions>(), [exchange](const Result<DeleteRangeReply>& reply) {
+void DeleteInSteps(const ExchangePtr& exchange, const Range& range) {
+  exchange->client().AsyncDeleteAllInSteps(
+      range, exchange->options<WriteOptions>(), [exchange](const Result<DeleteRangeReply>& reply) {
         if (!reply) return exchange->Fail(reply.error());
         pb::DeleteRangeResponse response;
         exchange->SetHeader(reply->write.revision, *response.mutable_header());
@@ -167,12 +164,6 @@ void WritingTxn::OnRejected(const Error& error) {
       std::exchange(defer_, Defer::kEverything) != Defer::kEverything) {
     return Start();
   }
-  if (VisitsTooMuch(error) && form_ == Form::kOnlyOperation) {
-    const pb::RequestOp& only = request_.success(0);
-    if (only.has_request_delete_range() && !only.request_delete_range().prev_kv()) {
-      return DeleteInSteps(exchange_, only.request_delete_range());
-    }
-  }
   FailWrite(exchange_, request_, form_, error);
 }
 
@@ -272,6 +263,10 @@ void HandlePut(const ExchangePtr& exchange, const ListsPtr& lists, pb::PutReques
 
 void HandleDeleteRange(const ExchangePtr& exchange, const ListsPtr& lists,
                        pb::DeleteRangeRequest& request) {
+  if (exchange->call->request().Header("quorate-steps") == "true" && !request.prev_kv()) {
+    const KeyOrRange keys = Select(*exchange->keys, request.key(), request.range_end());
+    if (keys.last) return DeleteInSteps(exchange, {keys.first, *keys.last});
+  }
   pb::TxnRequest txn;
   txn.add_success()->mutable_request_delete_range()->Swap(&request);
   std::make_shared<WritingTxn>(exchange, lists, std::move(txn), Form::kOnlyOperation)->Start();

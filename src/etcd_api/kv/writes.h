@@ -1,5 +1,5 @@
 // Put, DeleteRange, and Txn with writes. Each takes effect in one log entry, whose index is its
-// revision. The requests must be valid.
+// revision, unless a DeleteRange asks for steps. The requests must be valid.
 #pragma once
 
 #include "src/etcd_api/kv/view.h"

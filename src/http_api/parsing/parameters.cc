@@ -71,6 +71,7 @@ constexpr std::array kParameters = std::to_array<Parameter>({
     {"from-key", [](auto& out, const auto& text) { return out.from_key = text, std::string(); }},
     {"to", [](auto& out, const auto& text) { return out.to = text, std::string(); }},
     {"yes", [](auto& out, const auto& text) { return ReadSwitch(out.yes, text); }},
+    {"steps", [](auto& out, const auto& text) { return ReadSwitch(out.steps, text); }},
     {"limit",
      [](auto& out, const auto& text) {
        return Take(ParseInteger<std::uint64_t>(text, 1), out.limit);

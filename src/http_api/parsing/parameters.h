@@ -26,7 +26,8 @@ struct Parameters {
   std::optional<std::string> from;
   std::optional<std::string> from_key;  // range start of a watch, whose `from` is an index
   std::optional<std::string> to;
-  bool yes = false;  // confirms deleting a range that has no end
+  bool yes = false;    // confirms deleting a range that has no end
+  bool steps = false;  // a range delete need not be atomic
   std::uint64_t limit = 0;
   bool count = false;
   bool keys_only = false;

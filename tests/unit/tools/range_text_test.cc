@@ -20,7 +20,7 @@ static_assert(input_limits::kMaxKeyBytes == wire::kMaxKeyBytes);
 static_assert(input_limits::kMaxPutBytes == wire::kMaxValueBytes);
 static_assert(input_limits::kMaxTransactionDepth == wire::kMaxRangeTransactionDepth);
 static_assert(input_limits::kMaxRangeTransactionParts == wire::kMaxRangeTransactionParts);
-static_assert(input_limits::kMaxAtomicDeleteBytes == wire::kMaxAtomicDeleteBytes);
+static_assert(input_limits::kMaxRangeResultBytes == wire::kMaxRangeResultBytes);
 static_assert(input_limits::kResultBytesPerRecord == wire::kResultBytesPerRecord);
 static_assert(input_limits::kMinLeaseTtl == microseconds(wire::kMinLeaseTtlUs));
 static_assert(input_limits::kMaxLeaseTtl == microseconds(wire::kMaxLeaseTtlUs));
