@@ -18,6 +18,9 @@ constexpr std::size_t kMaxBlockCharge = 1 << 20;
 constexpr std::size_t kExactChangesPerEntry = 16'384;
 // About the memory of a DeferredValue that is not loaded, with its name and its index entries.
 constexpr std::size_t kDeferredValueBytes = 512;
+// A range delete may leave any amount of values unread. If watchers or sweeps load more than this,
+// its entry is compacted, and watches continue from the history.
+constexpr std::size_t kMaxExemptLoadedBytes = 64 << 20;
 constexpr std::uint32_t kAbsent = ~std::uint32_t{0};
 
 // A block stores the bytes of a value, their address, or the address of a DeferredValue.
@@ -100,8 +103,8 @@ void ChangeLog::Add(const KeyChange& change, const SharedValues& shared) {
                             previous.size();
   Block& block = BlockWithSpace(bytes, change.index);
   if (shared.deferred) {
-    shared.deferred->OnLoaded([this, number = block.number](std::size_t size) {
-      ChargeLoaded(number, UnreadBytesOf(size));
+    shared.deferred->OnLoaded([this, number = block.number, index = change.index](std::size_t size) {
+      ChargeLoaded(number, index, UnreadBytesOf(size));
     });
   }
   const std::size_t used = block.used.load(std::memory_order_relaxed);
@@ -184,27 +187,34 @@ ChangeLog::Block& ChangeLog::BlockWithSpace(std::size_t bytes, raft::Index index
 void ChangeLog::Charge(std::size_t bytes, raft::Index index, std::size_t unread) {
   if (newest_entry_.index != index) newest_entry_ = {.index = index};
   newest_entry_.bytes += bytes;
+  newest_entry_.unread += unread;
   if (newest_entry_.bytes > std::max(max_bytes_ / 2, kBlockBytes)) exempt_entry_ = newest_entry_;
   newest_->charged += bytes;
   newest_->resident += bytes - unread;
   bytes_ += bytes - unread;
-  Trim();
+  Trim(index);
 }
 
-void ChangeLog::ChargeLoaded(std::uint64_t block_number, std::size_t bytes) {
+// Only values of applied entries are loaded, so the entry at `index` is complete.
+void ChangeLog::ChargeLoaded(std::uint64_t block_number, raft::Index index, std::size_t bytes) {
   const MutexLock lock(mutex_);
   const std::uint64_t first = blocks_.front()->number;
   if (block_number < first) return;
   blocks_[block_number - first]->resident += bytes;
   bytes_ += bytes;
-  Trim();
+  const bool may_drop_newest =
+      index == newest_entry_.index && newest_entry_.unread > kMaxExemptLoadedBytes;
+  Trim(may_drop_newest ? index + 1 : newest_entry_.index);
 }
 
-void ChangeLog::Trim() {
-  while (true) {
+// The applier still writes to the last block.
+void ChangeLog::Trim(raft::Index kept) {
+  while (blocks_.size() > 1) {
     if (exempt_entry_.index <= compacted_through_) exempt_entry_ = {};
+    const std::size_t exempt = exempt_entry_.bytes - exempt_entry_.unread +
+                               std::min(exempt_entry_.unread, kMaxExemptLoadedBytes);
     const raft::Index oldest = blocks_.front()->last_index.load(std::memory_order_relaxed);
-    if (bytes_ <= max_bytes_ + exempt_entry_.bytes || oldest >= newest_entry_.index) return;
+    if (bytes_ <= max_bytes_ + exempt || oldest >= kept) return;
     bytes_ -= blocks_.front()->resident;
     AddToSummary(blocks_, compacted_through_, oldest, forgotten_);
     compacted_through_ = std::max(compacted_through_, oldest);

@@ -77,7 +77,8 @@ class ChangeLog {
  public:
   // `start` is the last index that was applied before. The oldest changes are compacted away when
   // the log exceeds `max_bytes`. The newest entry of more than half that size does not count,
-  // so that it displaces neither itself nor the whole log.
+  // so that it displaces neither itself nor the whole log. That covers only a fixed amount of the
+  // deferred values that are loaded for it.
   ChangeLog(raft::Index start, std::size_t max_bytes);
 
   // Adds all changes between `after` and the start. `earlier` summarizes those up to `after`. Must
@@ -175,17 +176,17 @@ class ChangeLog {
   void Charge(std::size_t bytes, raft::Index index, std::size_t unread = 0)
       QUORATE_REQUIRES(mutex_);
   // Any thread may call it.
-  void ChargeLoaded(std::uint64_t block_number, std::size_t bytes);
+  void ChargeLoaded(std::uint64_t block_number, raft::Index index, std::size_t bytes);
   void KeepShared(const SharedValues& shared, raft::Index index);
   void CompactThrough(raft::Index index);
-  // Drops the oldest blocks beyond the budget, but no part of the last charged entry or a later
-  // one.
-  void Trim() QUORATE_REQUIRES(mutex_);
+  // Drops the oldest blocks beyond the budget, but no part of the entry at `kept` or a later one.
+  void Trim(raft::Index kept) QUORATE_REQUIRES(mutex_);
 
   // The size of the blocks that were allocated for one entry.
   struct EntrySize {
     raft::Index index = 0;
     std::size_t bytes = 0;
+    std::size_t unread = 0;  // the part of `bytes` that was not in memory when it was added
   };
 
   const std::size_t max_bytes_;

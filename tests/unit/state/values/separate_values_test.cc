@@ -414,6 +414,24 @@ TEST_F(UnreadBurst, LoadsInAnotherOrderKeepTheNewestChanges) {
   EXPECT_LT(log_.compacted_through(), kLast / 8 * 7);
 }
 
+TEST_F(UnreadBurst, TheLoadedValuesOfOneLargeDeleteAreBounded) {
+  constexpr std::size_t kValues = 100;
+  constexpr std::size_t kLongBytes = 1 << 20;
+  constexpr raft::Index kDelete = kLast + 1;
+  for (std::size_t number = 0; number < kValues; ++number) {
+    const std::string key = std::to_string(number);
+    log_.Add({kDelete, key, std::nullopt, std::nullopt},
+             {.deferred = values_.Add({kDelete, key}, kLongBytes)});
+  }
+  for (std::size_t number = 0; number < kValues; ++number) {
+    const std::string key = std::to_string(number);
+    EXPECT_TRUE(values_.Release(ValueName{kDelete, key}.Encode()));
+    EXPECT_LT(log_.bytes(), kLogBytes + 80 * kLongBytes);
+    EXPECT_TRUE(number > 60 || log_.compacted_through() < kDelete) << number;
+  }
+  EXPECT_EQ(log_.compacted_through(), kDelete);
+}
+
 TEST_F(UnreadBurst, SavingMoreThanFitsSavesTheNewestChanges) {
   ChangeLog restarted(kLast, 2 * kLogBytes);
   RestoreChanges(SaveChanges(log_, kLast, 2 * kLogBytes), kLast, restarted);
