@@ -149,6 +149,8 @@ enum class InjectedBug {
   kUnchangedMissesInserts,
   // Every digest matches, so a transaction commits although a TTL that it used has changed.
   kUsedTtlIgnored,
+  // A delete with max_deleted_bytes stops after the keys of one step, and reports success.
+  kPartialRangeDelete,
   // A keep-alive reports success but leaves the lease's deadline unchanged.
   kLeaseEndsEarly,
   // The leader never proposes the expiry of leases.

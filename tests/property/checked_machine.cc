@@ -63,7 +63,8 @@ storage::Work CheckedMachine::Declare(const wire::Command& command, raft::Index 
   if (access != nullptr && access->enforced) user = command.user();
   CostFacts facts{.history = history_.status(),
                   .session = tracker_.OnAdmitted(command, index, user),
-                  .limits = limits_};
+                  .limits = limits_,
+                  .has_large_deletes = features_.Has(storage::feature::kLargeDeletes)};
   if (access != nullptr) {
     facts.checks_lease_keys = MayCheckLeaseKeys(
         command, *access, [this](std::string_view name) { return keys_.GetRow(name); });

@@ -47,6 +47,8 @@ struct RangeParts {
   Records visited;
   Records kept;      // values that a put writes again
   Records replaced;  // records that are copied into the history
+  // Deleted values to which only the limit on keys applies.
+  std::uint64_t exempt_values = 0;
   bool deletes_range = false;
   bool reads_past = false;
   bool scans_past = false;
@@ -220,6 +222,9 @@ void WorkBound::AddRangePart(const storage::Part& part, RangeParts& parts) {
   } else if (part.verb == storage::Part::kDelete) {
     AddVisit(part, parts);
     parts.deletes_range = parts.deletes_range || part.last;
+    if (facts_.has_large_deletes && !part.returns_values) {
+      parts.exempt_values += part.last ? parts.limit.count : 1;
+    }
     if (facts_.history.Covers(part.key)) parts.replaced.Add(One(part.key), parts.limit);
     WriteNames(One(part.key), 3);
   } else {
@@ -253,6 +258,10 @@ void WorkBound::AddRangeTransaction(const wire::RangeTransaction& transaction) {
   work_.Write(0, parts.kept.bytes);
   CopyToHistory(parts.replaced);
   if (parts.deletes_range) Delete(Visit(), facts_.history.enabled);
+  const std::uint64_t exempt_bytes =
+      std::min(parts.exempt_values, parts.limit.count) * limits_.value_bytes;
+  work_.Read(0, exempt_bytes);
+  if (facts_.history.enabled) work_.Write(0, exempt_bytes);
   // A nested transaction is not among the parts, and its result is at most three times its size.
   result_bytes_ = parts.visited.bytes + (parts.visited.count + parts.count) * kRowOverhead +
                   3 * transaction.ByteSizeLong();

@@ -51,6 +51,7 @@ struct CostFacts {
   SessionFacts session{};
   bool checks_lease_keys = false;  // the result of MayCheckLeaseKeys()
   const CostLimits& limits = kCostLimits;
+  bool has_large_deletes = false;  // feature::kLargeDeletes
 };
 
 storage::Work WorstCaseWork(const wire::Command& command, const CostFacts& facts);

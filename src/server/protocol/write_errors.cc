@@ -32,9 +32,9 @@ wire::Error CompareFailedError(std::uint64_t last_write, const Request& request)
 
 wire::Error ResultTooLargeError(std::uint64_t bytes, const Request& request) {
   if (bytes == 0) {
-    return MakeError(
-        wire::TOO_LARGE,
-        "the transaction would delete more than its max_deleted_bytes. No changes were made");
+    return MakeError(wire::TOO_LARGE,
+                     "the transaction would delete more than its max_deleted_bytes allows. No "
+                     "changes were made: use a smaller range, or the steps of DeleteRange");
   }
   const bool ranges = request.operation->command == wire::Command::kRangeTransaction;
   const std::size_t limit =

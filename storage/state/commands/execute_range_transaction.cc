@@ -64,6 +64,7 @@ class RangeExecution {
   Checked<> Change(const wire::RangePut& put, StagedWrite& key, wire::RangeOperationResult& result);
   Checked<std::optional<SharedRecord>> ReadReplaced(const wire::RangePut& put) const;
   Checked<> Revisit(std::string_view key, const StagedWrite& staged) const;
+  bool CountDeletion(std::string_view key, ValueView value);
   template <typename Visit>
   Checked<> ForEachAfterWrites(const wire::KeyRange& range, bool with_values, const Visit& visit);
   Checked<> Select(const wire::RangeRead& read, RangeSelector& selector);
@@ -75,10 +76,12 @@ class RangeExecution {
   ResultSize deleted_;  // as if the deletes returned their records
   const bool one_transaction_ = context_.features.Has(feature::kOneTransaction);
   const bool known_versions_ = context_.features.Has(feature::kKnownVersions);
+  const bool large_deletes_ = context_.features.Has(feature::kLargeDeletes);
   const GapSkippingState state_;
   const RangeReader reader_;
   StagedWrites staged_;
   ResultSize size_;
+  std::size_t deleted_key_bytes_ = 0;
   bool has_updates_ = false;    // see Run() of a delete
   std::size_t item_bytes_ = 0;  // a lower bound on the size of the encoded result
 };
@@ -133,7 +136,7 @@ Checked<> RangeExecution::Run(const wire::RangePut& put, wire::RangeOperationRes
   StagedWrite write{.previous = *std::move(found)};
   if (write.previous) write.head = write.previous->head;
   QUORATE_RETURN_IF_ERROR(Change(put, write, result));
-  // Only named keys can exceed the limit. Their old and new values must not both stay in memory.
+  // Only exempt records exceed the limit. Old and new values must then not both stay in memory.
   if (context_.visits.bytes() > context_.limits.visited_bytes) write.ReleasePrevious();
   if (write.head) staged_.Add(put.key(), std::move(write));
   return {};
@@ -175,6 +178,14 @@ Checked<> RangeExecution::Change(const wire::RangePut& put, StagedWrite& key,
   return replaced ? AddItem(put.key(), *std::move(replaced), result) : Checked<>();
 }
 
+// Returns false if the deletions exceed a limit that max_deleted_bytes sets.
+bool RangeExecution::CountDeletion(std::string_view key, ValueView value) {
+  deleted_.AddRecord(key.size() + value.size());
+  deleted_key_bytes_ += key.size() + wire::kBytesPerDeletedKey;
+  const bool limits_keys = large_deletes_ && deleted_.has_limit();
+  return deleted_.fits() && (!limits_keys || deleted_key_bytes_ <= wire::kMaxDeletedKeyBytes);
+}
+
 Checked<> RangeExecution::Run(const wire::RangeDelete& deletion,
                               wire::RangeOperationResult& result) {
   // In earlier feature versions, only an update lets a delete meet a put.
@@ -182,12 +193,14 @@ Checked<> RangeExecution::Run(const wire::RangeDelete& deletion,
   Checked<> added;
   const auto stage = [&](std::string_view key, const RecordHead& head, ValueView value) {
     if (!added) return false;
+    QUORATE_INJECTED_BUG(kPartialRangeDelete) {
+      if (deleted_.has_limit() && result.count() == wire::kMaxDeleteRangeKeys) return false;
+    }
     StagedWrite* const staged = merges ? staged_.Find(key) : nullptr;
     // An earlier delete may have covered the key too.
     if (staged == nullptr && !staged_.AddDeletion(key, head, value)) return true;
     result.set_count(result.count() + 1);
-    deleted_.AddRecord(key.size() + value.size());
-    if (!deleted_.fits()) {
+    if (!CountDeletion(key, value)) {
       added = Checked<>(Refuse(Outcome::kResultTooLarge));
     } else if (deletion.return_previous()) {
       added = AddItem(std::string(key), {head, std::string(value.text())}, result);
@@ -197,9 +210,11 @@ Checked<> RangeExecution::Run(const wire::RangeDelete& deletion,
     return added.has_value();
   };
   const bool with_values = deletion.return_previous();
+  context_.visits.set_exempts_values(large_deletes_ && !with_values);
   QUORATE_RETURN_IF_ERROR(merges
                               ? ForEachAfterWrites(deletion.range(), with_values, stage)
                               : reader_.ForEach(deletion.range(), with_values, std::cref(stage)));
+  context_.visits.set_exempts_values(false);
   return added;
 }
 

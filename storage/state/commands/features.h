@@ -40,6 +40,9 @@ inline constexpr std::uint32_t kKeptSessions = 23;   // a write that keeps a lea
 inline constexpr std::uint32_t kExistingRoles = 23;  // users name only roles that exist
 inline constexpr std::uint32_t kCommitKeys = 23;     // Idempotency.commit_only
 inline constexpr std::uint32_t kRecordDigests = 24;  // RangeCompare.digest
+// Values that a transaction deletes without returning them do not count as visited bytes, and
+// max_deleted_bytes also limits the size of the keys.
+inline constexpr std::uint32_t kLargeDeletes = 24;
 }  // namespace feature
 
 // The features that every member supports, according to the last applied configuration. All nodes

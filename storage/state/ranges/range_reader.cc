@@ -1,6 +1,7 @@
 #include "storage/state/ranges/range_reader.h"
 
 #include <algorithm>
+#include <cstddef>
 #include <cstdint>
 #include <utility>
 
@@ -25,7 +26,9 @@ Checked<std::optional<SharedRecord>> RangeReader::Get(std::string_view key, bool
   Result<std::optional<SharedRecord>> found = state_.GetShared(key, with_value);
   if (!found) return Forward(found);
   std::optional<SharedRecord>& record = *found;
-  budget_.SpendOnNamedKey(key.size() + (record ? record->value_bytes : 0));
+  const std::size_t value_bytes = record ? record->value_bytes : 0;
+  budget_.NoteValue(value_bytes);
+  budget_.SpendOnNamedKey(key.size() + value_bytes);
   QUORATE_RETURN_IF_ERROR(budget_.Check());
   if (record && HasOutdatedVersion(key, record->head)) {
     record->head = NextVersion(record->head, nullptr);  // no past row takes its encoding
@@ -51,6 +54,7 @@ Checked<> RangeReader::ForEach(const wire::KeyRange& range, bool with_values,
     if (!record.head) return FailRecordAt(cursor);
     const RecordHead head =
         HasOutdatedVersion(key, *record.head) ? NextVersion(*record.head, nullptr) : *record.head;
+    budget_.NoteValue(record.value_bytes);
     if (!budget_.Spend(key.size() + record.value_bytes)) break;
     const Result<std::string_view> value = record.Value(cursor, with_values);
     if (!value) return Forward(value);

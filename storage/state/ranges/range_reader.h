@@ -15,7 +15,7 @@ namespace quorate::storage {
 
 // Every function refuses with kTooMuchVisited once the budget is spent. A visitor returns false to
 // stop. A range whose `last` is not after `first` is empty. Values that are not requested may stay
-// unread, and still count with their full size.
+// unread, and still count with their full size unless the budget exempts them.
 class RangeReader {
  public:
   // `state` is the state at `index`, and `history` is its status. `bounded_work` says that the

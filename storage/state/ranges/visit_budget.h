@@ -26,7 +26,13 @@ class VisitBudget {
   void set_prices_bytes(bool prices) { prices_bytes_ = prices; }
   // From now on, the bytes of named keys do not count towards the fixed limit.
   void ExemptNamedKeys() { exempts_named_keys_ = true; }
+  // While this is true, the values of stored records do not count towards the fixed limit.
+  void set_exempts_values(bool exempts) { exempts_values_ = exempts; }
 
+  // Announces the value of the stored record that is counted next.
+  void NoteValue(std::size_t bytes) {
+    if (exempts_values_) max_bytes_ += bytes;
+  }
   // Counts a key, whether it is used, skipped or absent. Returns false if a limit is exceeded.
   bool Spend(std::size_t bytes) {
     ++keys_;
@@ -85,6 +91,7 @@ class VisitBudget {
   std::size_t max_priced_bytes_ = SIZE_MAX;
   bool prices_bytes_ = true;
   bool exempts_named_keys_ = false;
+  bool exempts_values_ = false;
   std::optional<std::size_t> outdated_beyond_keys_;
   std::size_t keys_ = 0;
   ByteCount bytes_;

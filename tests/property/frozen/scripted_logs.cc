@@ -339,6 +339,45 @@ void DigestsBesideTouches(Script& script) {
   }
 }
 
+// Each delete visits the value again, and together they exceed the limit on visited bytes.
+void DeleteLongValue(Script& script) {
+  for (const bool return_previous : {true, false}) {
+    script.Put("long", std::string(wire::kMaxValueBytes, 'v'));
+    script.Transact([&](wire::RangeTransaction& transaction) {
+      for (std::size_t i = 0; i <= wire::kMaxVisitedBytes / wire::kMaxValueBytes; ++i) {
+        wire::RangeDelete& deletion = *transaction.add_then()->mutable_delete_();
+        deletion.mutable_range()->set_last("");
+        deletion.set_return_previous(return_previous);
+      }
+    });
+  }
+}
+
+// The first delete has one key more than the limit on keys allows.
+void DeleteLongKeys(Script& script) {
+  constexpr std::size_t kKeys = 1'024;
+  constexpr std::size_t kKeysPerFill = 256;
+  const auto key = [](std::size_t number) {
+    std::string name = std::to_string(10'000 + number);
+    name.resize(wire::kMaxDeletedKeyBytes / kKeys - wire::kBytesPerDeletedKey, 'k');
+    return name;
+  };
+  for (std::size_t first = 0; first < kKeys; first += kKeysPerFill) {
+    script.Transact([&](wire::RangeTransaction& transaction) {
+      for (std::size_t number = first; number < first + kKeysPerFill; ++number) {
+        transaction.add_then()->mutable_put()->set_key(key(number));
+      }
+    });
+  }
+  script.Put("z", "v");
+  for (const char* last : {"", "z"}) {
+    script.Transact([&](wire::RangeTransaction& transaction) {
+      transaction.set_max_deleted_bytes(wire::kMaxAtomicDeleteBytes);
+      transaction.add_then()->mutable_delete_()->mutable_range()->set_last(last);
+    });
+  }
+}
+
 // The limit on visited bytes, and the prices of a put and of a read that follows it.
 void NamedLongValues(Script& script) {
   for (const std::size_t parts : {wire::kMaxTransactionParts, wire::kMaxTransactionParts + 1}) {
@@ -530,6 +569,8 @@ std::vector<NamedLog> ScriptedLogs(std::uint32_t version) {
                                 {"sequences", SequencesOnOneKey},
                                 {"blind-puts", BlindPuts},
                                 {"limited-deletes", LimitedDeletes},
+                                {"delete-long-value", DeleteLongValue, 24},
+                                {"delete-long-keys", DeleteLongKeys, 24},
                                 {"named-long-values", NamedLongValues},
                                 {"digests", DigestsBesideTouches},
                                 {"versions", VersionsWithoutHistory},

@@ -21,6 +21,7 @@ struct WriteContext {
   bool has_range_updates = false;
   bool has_digests = false;
   bool has_version_23 = false;
+  bool has_large_deletes = false;
   const HistoryModel& history;
   const LeaseModel& leases;
   LeaseUser user;  // with the keys before the command

@@ -236,7 +236,10 @@ class RangeExecutor {
       : context_(context), before_(before), keys_(keys), limits_bytes_(limits_bytes) {}
 
   void Run(const wire::RangeTransaction& transaction, wire::RangeTransactionResult& result) {
-    if (transaction.max_deleted_bytes() != 0) deletable_bytes_ = transaction.max_deleted_bytes();
+    if (transaction.max_deleted_bytes() != 0) {
+      deletable_bytes_ = transaction.max_deleted_bytes();
+      if (context_.has_large_deletes) deletable_key_bytes_ = wire::kMaxDeletedKeyBytes;
+    }
     bool holds = true;
     for (const wire::RangeCompare& compare : transaction.compare()) {
       if (holds || compare.has_number()) holds = Holds(compare) && holds;
@@ -324,12 +327,17 @@ class RangeExecutor {
   }
 
   void Delete(const wire::RangeDelete& remove, wire::RangeOperationResult& result) {
-    for (const KeyAndRecord& one : Select(keys_, remove.range())) {
+    const bool counts_values = remove.return_previous() || !context_.has_large_deletes;
+    for (const KeyAndRecord& one : Select(keys_, remove.range(), counts_values)) {
       result.set_count(result.count() + 1);
       const std::size_t bytes =
           one.first.size() + one.second.value->size() + wire::kResultBytesPerRecord;
-      if (bytes > deletable_bytes_) throw Refused{Outcome::kResultTooLarge};
+      const std::size_t key_bytes = one.first.size() + wire::kBytesPerDeletedKey;
+      if (bytes > deletable_bytes_ || key_bytes > deletable_key_bytes_) {
+        throw Refused{Outcome::kResultTooLarge};
+      }
       deletable_bytes_ -= bytes;
+      deletable_key_bytes_ -= key_bytes;
       if (remove.return_previous()) AddItem(one, /*with_value=*/true, result);
       keys_.erase(one.first);
     }
@@ -369,7 +377,8 @@ class RangeExecutor {
 
   // The visits are exact only for reads of the present. No other generated transaction comes near
   // the limits.
-  std::vector<KeyAndRecord> Select(const Keys& keys, const wire::KeyRange& range) {
+  std::vector<KeyAndRecord> Select(const Keys& keys, const wire::KeyRange& range,
+                                   bool counts_values = true) {
     std::vector<KeyAndRecord> records;
     for (const auto& [key, record] : keys) {
       if (!InRange(range, key)) continue;
@@ -378,7 +387,7 @@ class RangeExecutor {
         head.create_index = head.mod_index;
         head.version = 1;
       }
-      if (limits_bytes_) visited_bytes_ += key.size() + record.value->size();
+      if (limits_bytes_) visited_bytes_ += key.size() + (counts_values ? record.value->size() : 0);
     }
     visited_keys_ += records.size();
     if (visited_keys_ > wire::kMaxVisitedKeys || visited_bytes_ > wire::kMaxVisitedBytes) {
@@ -415,6 +424,7 @@ class RangeExecutor {
   std::uint64_t visited_bytes_ = 0;
   std::uint64_t item_bytes_ = 0;
   std::uint64_t deletable_bytes_ = UINT64_MAX;
+  std::uint64_t deletable_key_bytes_ = UINT64_MAX;
 };
 
 }  // namespace

@@ -34,6 +34,7 @@ constexpr std::uint32_t kVisitPricesVersion = 22;
 constexpr std::uint32_t kOneTransactionVersion = 23;
 constexpr std::uint32_t kCommitKeyVersion = 23;
 constexpr std::uint32_t kDigestsVersion = 24;
+constexpr std::uint32_t kLargeDeletesVersion = 24;
 constexpr std::size_t kTokenBytes = 16;
 
 void Reject(Applied& answer, Outcome outcome, std::uint64_t have = 0) {
@@ -406,6 +407,7 @@ WriteContext StateModel::ContextOf(const wire::Command& command, raft::Index ind
           .has_range_updates = feature_version_ >= kRangeUpdatesVersion,
           .has_digests = feature_version_ >= kDigestsVersion,
           .has_version_23 = feature_version_ >= kOneTransactionVersion,
+          .has_large_deletes = feature_version_ >= kLargeDeletesVersion,
           .history = history_,
           .leases = leases_,
           .user = {command.user(), access_, keys_},

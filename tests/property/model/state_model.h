@@ -17,6 +17,7 @@
 //   command_generator.h      the random commands; generator_test.cc checks what they reach
 //   state_property_test.cc   the comparison, with history_checks.h
 //   flush_race_test.cc       a flush at each lock of the applier, by means of pauses.h
+//   delete_limits_test.cc    the comparison for range deletes at their limits
 //   work_property_test.cc    declared against counted work, and what users can do to others' leases
 //   checked_machine.h        the checks of that test; burst_generator.h makes its commands
 //   work_bound.h             the declared work, with session_tracker.h
