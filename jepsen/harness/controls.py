@@ -67,6 +67,7 @@ RECIPES = {
     "shared-read-floor": {"workload": "register", "nemeses": "isolate-gradually", "by": ["eventual-service"]},
     "reads-before-replay": {"workload": "register", "nemeses": "kill-one,kill-all", "read": "eventual", "by": ["eventual"]},
     "partial-transaction": {"workload": "bank", "nemeses": "none", "by": ["bank"]},
+    "partial-range-delete": {"workload": "library", "nemeses": "none", "by": ["library-writes"]},
     "disk-stays-full": {"workload": "register", "nemeses": "disk-full", "simulated": True, "by": ["service"]},
     "follower-stops-applying": {"workload": "register", "nemeses": "isolate-leader", "simulated": True, "by": ["service"]},
     "expiry-stops": {"workload": "lock", "nemeses": "kill-leader", "simulated": True, "by": ["service"]},

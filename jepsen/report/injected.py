@@ -48,6 +48,7 @@ EXPECTED = {
     "shared-read-floor": ("eventual-service",),
     "reads-before-replay": ("eventual",),
     "partial-transaction": ("bank",),
+    "partial-range-delete": ("library-writes",),
     "disk-stays-full": ("no-write",),
     "follower-stops-applying": ("no-read", "no-write"),
     "expiry-stops": ("no-expiry", "no-handover"),

@@ -116,6 +116,8 @@ constexpr std::array kControls = {
           "a restarted node serves reads before it has replayed its log"},
     Named{"partial-transaction", InjectedBug::kPartialTransaction,
           "a transaction skips its remaining changes after an increment to zero"},
+    Named{"partial-range-delete", InjectedBug::kPartialRangeDelete,
+          "an atomic range delete stops after 1,000 keys, and reports success"},
     Named{"early-sweep", InjectedBug::kEarlySweep,
           "values are swept although past versions refer to them", nullptr, SeparateAllValues},
     Named{"separate-values", InjectedBug::kNone,

@@ -52,6 +52,7 @@ SAMPLE = (
     "shared-read-floor",
     "reads-before-replay",
     "partial-transaction",
+    "partial-range-delete",
     "follower-stops-applying",
     "no-races",
     "stream-stalls",

@@ -1,5 +1,6 @@
 """The rules for writes. All puts of one call store the same value, which no other call uses."""
 
+import math
 from collections.abc import Iterable
 from typing import Any
 
@@ -82,10 +83,13 @@ def order(session: Json, ledger: Ledger) -> Problems:
 
 
 def cleared(clear: Json, ledger: Ledger) -> Problems:
-    keys = ledger.keys(clear["range"])
-    if (left := len(ledger.items(keys, clear["index"]))) or clear["deleted"] != len(keys):
-        yield f"reported {clear['deleted']} of {len(keys)} keys as deleted, and left {left}"
-    elif clear["steps"] > 1 and clear["at"] - clear["began"] >= clear["timeout_ms"] * 1000:
-        return  # A leader that had no time for the whole range takes steps.
-    elif clear["steps"] != 1 or len(ledger.items(keys, clear["index"] - 1)) != len(keys):
-        yield f"reported {clear['steps']} steps, and did not delete all {len(keys)} keys in one at index {clear['index']}"
+    """Only this call deletes keys of its range, which was filled before. A put that follows it must survive."""
+    changes = ledger.changes(ledger.keys(clear["range"]), 0, math.inf)
+    deletions = [change.revision for change in changes if change.value is None]
+    revisions = sorted(set(deletions))
+    if deletions and (len(revisions) > 1 or len(deletions) != clear["filled"]):
+        yield f"found {clear['filled']} keys, and deleted {len(deletions)} at revisions {revisions}"
+    if deletions and clear["result"] == "fail":
+        yield f"failed definitely, but deleted keys at revision {revisions[0]}"
+    if clear["result"] == "ok" and (revisions != [clear["index"]] or clear["deleted"] != len(deletions)):
+        yield f"reported {clear['deleted']} keys at index {clear['index']}, but deleted {len(deletions)} at {revisions}"

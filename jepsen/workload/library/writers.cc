@@ -1,4 +1,5 @@
 // Single writes, which are pipelined, retried, cancelled or cut short.
+#include <boost/asio/use_future.hpp>
 #include <future>
 #include <memory>
 #include <string>
@@ -78,6 +79,31 @@ void DeleteKey(const Actor& actor) {
   EndKeyWrite(actor, entry, key, actor.client.Delete(key));
 }
 
+// Deletes the kManyKeys keys under the prefix. In an ordered session, a put follows at once.
+void ClearRange(const Actor& actor, const std::string& prefix, const std::string& value) {
+  WriteOptions options{.timeout = kLargeWriteTimeout};
+  if (actor.chance.Of(0.5)) {
+    options.session = actor.client.OpenSession({.ordered = true}).value_or(Session());
+  }
+  WriteOptions keyed = options;
+  if (actor.chance.Of(0.5)) keyed.idempotency_key = value;
+  const Range range = Range::Prefix(prefix);
+  Json entry = actor.Begin("DeleteAll");
+  auto cleared = actor.client.AsyncDeleteAll(range, keyed, boost::asio::use_future);
+  if (options.session) {
+    const std::string key = actor.context.Track(prefix + "later");
+    static_cast<void>(actor.client.Put(key, actor.context.NewValue(), options));
+  }
+  const Result<DeleteRangeReply> reply = cleared.get();
+  entry.update({{"range", Describe(range)}, {"filled", kManyKeys}});
+  if (reply) {
+    entry.update({{"result", "ok"}, {"index", reply->write.revision}, {"deleted", reply->deleted}});
+  } else {
+    entry["result"] = reply.error().maybe_applied() ? "info" : "fail";
+  }
+  actor.End("clear", std::move(entry));
+}
+
 }  // namespace
 
 void WriteOnce(const Actor& actor) {
@@ -138,17 +164,7 @@ void WriteManyKeys(const Actor& actor) {
   }
   if (!actor.client.ExecuteRange(fill, {.timeout = kLargeWriteTimeout})) return;
 
-  Json entry = actor.Begin("DeleteAll");
-  const WriteOptions options{.timeout = kLargeWriteTimeout,
-                             .idempotency_key = actor.chance.Of(0.5) ? value : ""};
-  const auto reply = actor.client.DeleteAll(Range::Prefix(prefix), options);
-  if (!reply) return;
-  entry.update({{"range", Describe(Range::Prefix(prefix))},
-                {"index", reply->write.revision},
-                {"deleted", reply->deleted},
-                {"steps", reply->steps},
-                {"timeout_ms", std::chrono::milliseconds(kLargeWriteTimeout).count()}});
-  actor.End("clear", std::move(entry));
+  ClearRange(actor, prefix, value);
 }
 
 void WriteLongValues(const Actor& actor) {

@@ -35,7 +35,8 @@ GUARDED = PUT | {
     "guard": [ELECTION, 10],
     "after_loss": False,
 }
-CLEAR = {"f": "clear", "range": [B2, C], "index": 7, "deleted": 1, "steps": 1, "timeout_ms": 15}
+CLEAR = {"f": "clear", "range": [B2, C], "filled": 1, "result": "ok", "index": 7, "deleted": 1}
+NOT_CLEARED = {"f": "clear", "range": [A, B1], "filled": 1, "result": "fail"}
 SCAN = {"f": "read", "range": ALL, "index": 5, "token": 5, "items": AT_5, "count": 4, "limit": 0}
 LISTING = SCAN | {"listing": True, "limit": 2, "count": 2, "items": [AT_5[0], [DATA + "b/", "", 0]]}
 MIXED = SCAN | {"items": [*AT_5[:3], [C, "501", 6]]}  # from two states
@@ -91,7 +92,9 @@ CORRECT = [
     *ordered(PUT, TRANSACT, UNKNOWN, UNKNOWN | {"result": "fail", "error": "OUT_OF_ORDER"}),
     GUARDED,
     CLEAR,
-    CLEAR | {"steps": 2, "timeout_ms": 14},
+    NOT_CLEARED,
+    NOT_CLEARED | {"result": "info"},
+    CLEAR | {"result": "info"},
     LISTING,
     PUT | {"steps": [["found", B1, False], ["put", B1]]},
     PUT | {"steps": [["found", B1, None], ["put", B1]]},
@@ -133,10 +136,14 @@ BROKEN = {
         ("before an earlier write", *ordered(TRANSACT, PUT)),
         ("was not executed", *ordered(UNKNOWN, PUT)),
         ("out of order", *ordered(PUT, UNKNOWN | {"result": "fail", "error": "OUT_OF_ORDER"})),
-        ("left 1", CLEAR | {"index": 6}),
-        ("0 of 1", CLEAR | {"deleted": 0}),
-        ("in one", CLEAR | {"index": 8}),
-        ("2 steps", CLEAR | {"steps": 2}),
+        ("at index 6", CLEAR | {"index": 6}),
+        ("at index 8", CLEAR | {"index": 8}),
+        ("reported 0 keys", CLEAR | {"deleted": 0}),
+        ("but deleted 0", CLEAR | {"range": [A, B1]}),
+        ("found 2 keys, and deleted 1", CLEAR | {"filled": 2, "result": "info"}),
+        ("found 1 keys, and deleted 2", CLEAR | {"range": [ELECTION, "lib/i"], "index": 13, "deleted": 2}),
+        ("revisions [7, 13]", CLEAR | {"range": [B2, "lib/i"], "filled": 3, "result": "info"}),
+        ("failed definitely, but deleted", CLEAR | {"result": "fail"}),
         ("its found", PUT | {"steps": [["found", B1, True], ["put", B1]]}),
         ("its found", BLIND_REWRITE),
         ("writing a key twice", REJECTED_REWRITE),

@@ -118,6 +118,7 @@ RECORDED = {
     "shared-read-floor": ("Eventual reads failed", "eventual-service:"),
     "reads-before-replay": ("A node's state went back", "eventual:"),
     "partial-transaction": ("Account balances were inconsistent", "bank:"),
+    "partial-range-delete": ("A write of the library did not take effect", "library-writes:"),
     "disk-stays-full": ("Writes failed although", "service:no-write"),
     "follower-stops-applying": ("Reads never recovered", "service:no-read"),
     "expiry-stops": ("A key never expired", "service:no-expiry service:no-handover"),
