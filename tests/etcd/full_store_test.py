@@ -7,7 +7,7 @@ from cluster import wait_until
 from etcd_client import GrpcError
 from etcd_support import EtcdTest
 
-INVALID_ARGUMENT, FAILED_PRECONDITION = 3, 9
+FAILED_PRECONDITION = 9
 MIB = 1 << 20
 EVERYTHING = {"key": "\0", "range_end": "\0"}
 
@@ -62,20 +62,6 @@ class Defragment(EtcdTest):
         self.assertEqual(
             [len(call("Range", key=str(number)).kvs[0].value) for number in range(60)], [4, 100_000, 100_000] * 20
         )
-
-
-class LargeDelete(EtcdTest):
-    def test_a_range_beyond_one_transaction_is_deleted_in_steps(self):
-        call = self.grpc().call
-        for number in range(46):
-            call("Put", key=f"large/{number}", value=bytes(1_500_000))
-        call("Put", key="other")
-        large = {"key": "large/", "range_end": "large0"}
-        rejected = {"DeleteRange": {**large, "prev_kv": True}, "Txn": {"success": [{"request_delete_range": large}]}}
-        for method, request in rejected.items():
-            self.assertIn("64 MiB", self.grpc_error(INVALID_ARGUMENT, call, method, **request).message)
-        self.assertEqual(call("DeleteRange", **large).deleted, 46)
-        self.assertEqual([kv.key for kv in call("Range", **EVERYTHING).kvs], [b"other"])
 
 
 if __name__ == "__main__":

@@ -103,8 +103,8 @@ void ChangeLog::Add(const KeyChange& change, const SharedValues& shared) {
                             previous.size();
   Block& block = BlockWithSpace(bytes, change.index);
   if (shared.deferred) {
-    shared.deferred->OnLoaded([this, number = block.number, index = change.index](std::size_t size) {
-      ChargeLoaded(number, index, UnreadBytesOf(size));
+    shared.deferred->OnLoaded([this, number = block.number, at = change.index](std::size_t size) {
+      ChargeLoaded(number, at, UnreadBytesOf(size));
     });
   }
   const std::size_t used = block.used.load(std::memory_order_relaxed);

@@ -15,7 +15,7 @@ class Keys(ClusterTest):
     size = 1
 
     def setUp(self):
-        self.quorate("del", "--from", "", "--yes")
+        self.quorate("del", "--from", "", "--yes", "--step", 1000)
 
     def count(self, prefix=""):
         return int(self.expect(OK, "scan", "--prefix", prefix, "--count"))

@@ -22,7 +22,7 @@ class InputsTest(ClusterTest):
     size = 1
 
     def setUp(self):
-        self.quorate("del", "--from", "", "--yes")
+        self.quorate("del", "--from", "", "--yes", "--step", 1000)
 
     def load(self, records):
         self.expect(OK, "import", "--format", "lines", "-", stdin=lines_of(records))
@@ -53,7 +53,8 @@ class Options(InputsTest):
         self.assertEqual(self.expect(NOT_FOUND, "del", "--prefix", "j/", "--return-previous"), b"")
         self.expect(USAGE, "del", "--from", "z", "--to", "a", "--return-previous")
         self.load(records)
-        reply = self.json("del", "--from", "j", "--to", "k", "--return-previous")
+        self.assertIn("--step", self.error_of(USAGE, "del", "--from", "j", "--to", "k", "--return-previous"))
+        reply = self.json("del", "--from", "j", "--to", "k", "--return-previous", "--step", 1000)
         self.assertEqual([(item["key"].encode(), item["value"].encode()) for item in reply["previous_items"]], records)
         self.assertEqual((reply["deleted"], reply["resume"], self.count()), (300, None, 1))
 
@@ -155,7 +156,7 @@ class Syntax(InputsTest):
         for text in [*texts, "if\nvalue --prefix k != {}\nthen\nget k"]:
             self.expect(USAGE, "txn", "-", stdin=text.format("--prefix").encode())
             for word in ('"--prefix"', "--prefixes"):
-                self.quorate("del", "--from", "", "--yes")
+                self.quorate("del", "--from", "", "--yes", "--step", 1000)
                 self.assertNotEqual(self.quorate("txn", "-", stdin=text.format(word).encode())[0], USAGE, text)
 
 

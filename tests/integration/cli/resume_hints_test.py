@@ -20,7 +20,7 @@ class Hints(ClusterTest):
     size = 1
 
     def load(self, keys, value=b"v"):
-        self.quorate("del", "--from", "", "--yes")
+        self.quorate("del", "--from", "", "--yes", "--step", 1000)
         lines = b"".join(b"".join(b"\\x%02x" % byte for byte in key) + b"\t" + value + b"\n" for key in keys)
         self.expect(OK, "import", "--format", "lines", "-", stdin=lines)
 

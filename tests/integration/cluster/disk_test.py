@@ -272,7 +272,7 @@ class Limit(ClusterTest):
         self.assertEqual(leader.says("max_database_bytes"), 8 << 20)
         self.assertIn("\nquorate_database_full 1\n", leader.http("/metrics")[1])
         self.expect(OK, "get", "big0000")
-        self.expect(OK, "del", "--prefix", "big")
+        self.expect(OK, "del", "--prefix", "big", "--step", 1000)
         wait_until(lambda: self.quorate("put", "k", "v", "--deadline", "1s")[0] == OK, 60, self.cluster.logs)
         self.assertFalse(self.cluster.leader().says("database_full"))
 

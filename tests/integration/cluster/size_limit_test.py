@@ -160,7 +160,7 @@ class WithoutHistory(FullDatabase):
                 "session": {"id": session, "seq": 200, "acked_below": 200},
             }
         )
-        self.cluster.administer("del", "--prefix", "k/")
+        self.cluster.administer("del", "--prefix", "k/", "--step", "1000")
         if self.history:  # The first floor may be the index of the delete, whose changes are then kept.
             self.cluster.administer("history", "compact")
             self.cluster.administer("history", "compact")

@@ -73,7 +73,7 @@ class InjectedBugs(ClusterTest):
     size = 1
 
     def failed_checkers(self, name, seed):
-        self.quorate("del", "--from", "", "--yes")
+        self.quorate("del", "--from", "", "--yes", "--step", 1000)
         with tempfile.TemporaryDirectory() as directory:
             history, results = Path(directory) / "history.jsonl", Path(directory) / "results.json"
             code, said = run(

@@ -34,6 +34,7 @@ REQUESTS = (
     ("DELETE", "/v1/keys/k?return-previous=true", None),
     ("DELETE", "/v1/keys/k", None),
     ("DELETE", "/v1/keys?prefix=t", None),
+    ("DELETE", "/v1/keys?prefix=t&steps=true", None),
 )
 
 

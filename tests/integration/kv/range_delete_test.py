@@ -1,16 +1,15 @@
-"""A range delete takes one index if it can, says so if it cannot, and runs once with an idempotency key."""
+"""A range delete takes one index or fails, unless the caller asks for steps. It runs once with an idempotency key."""
 
 import json
 import unittest
 
 from support import NOT_FOUND, OK, USAGE, ClusterTest
 
-ATOMIC_BYTES, BYTES_PER_KEY = 1920 << 10, 128
-LARGE = 20_000  # keys, which exceed that limit
+KEYS_OF_LONG_VALUES, LONG_VALUE = 13, b"v" * 1_000_000  # One fewer is within the limit.
 PATIENT = ("--deadline", "60s")
 
 
-class RangeDeletes(ClusterTest):
+class RangeDeleteTest(ClusterTest):
     size = 1
 
     def fill(self, prefix: str, count: int, value: bytes = b"v") -> None:
@@ -23,12 +22,37 @@ class RangeDeletes(ClusterTest):
     def delete(self, prefix: str, *flags: str, code: int = OK) -> dict:
         return self.json(*PATIENT, "del", "--prefix", prefix, *flags, code=code, timeout=120)
 
-    def delete_by_http(self, prefix: str, key: str) -> dict:
+    def delete_by_http(self, prefix: str, key: str = "", query: str = "", status: int = 200) -> dict:
         connection = self.cluster[1].connection(120)
         self.addCleanup(connection.close)
-        connection.request("DELETE", f"/v1/keys?prefix={prefix}&deadline=60s", headers={"Idempotency-Key": key})
-        return json.load(connection.getresponse())
+        headers = {"Idempotency-Key": key} if key else {}
+        connection.request("DELETE", f"/v1/keys?prefix={prefix}&deadline=60s{query}", headers=headers)
+        response = connection.getresponse()
+        self.assertEqual(response.status, status)
+        return json.load(response)
 
+    def check_the_limit(self) -> None:
+        self.fill("e/", KEYS_OF_LONG_VALUES, LONG_VALUE)
+        for flags in (), ("--return-previous",):
+            error = self.error_of(USAGE, *PATIENT, "del", "--prefix", "e/", *flags)
+            self.assertIn("add --step 1000", error)
+            self.assertNotIn("so far", error)
+        self.assertIn("add the steps parameter", str(self.delete_by_http("e/", status=413)))
+        self.assertIn("new idempotency key", str(self.delete_by_http("e/", "too-large", status=413)))
+        self.assertEqual(self.count("e/"), KEYS_OF_LONG_VALUES)
+        self.expect(OK, "del", "e/000000")
+        reply = self.delete("e/")
+        self.assertEqual((reply["deleted"], reply["steps"]), (KEYS_OF_LONG_VALUES - 1, 1))
+
+
+class UnderAHold(RangeDeleteTest):
+    flags = ("--hold-feature-version", "23")
+
+    def test_a_range_beyond_the_limit_stays(self):
+        self.check_the_limit()
+
+
+class RangeDeletes(RangeDeleteTest):
     def test_a_range_that_fits_takes_one_index(self):
         self.cluster.enable_history("a/")
         for delete in (
@@ -42,50 +66,39 @@ class RangeDeletes(ClusterTest):
             self.assertEqual(self.count("a/", "--read", f"as-of:{reply['index'] - 1}"), 12_000)
         self.assertEqual(self.delete("a/", code=NOT_FOUND)["deleted"], 0)
 
-    def test_the_limit_counts_keys_and_values(self):
-        value = b"v" * (ATOMIC_BYTES // 1920 - BYTES_PER_KEY - len("e/000000"))
-        for flags in (), ("--return-previous",):
-            for count in 1920, 1921:
-                self.fill("e/", count, value)
-                reply = self.delete("e/", *flags)
-                self.assertEqual((reply["deleted"], reply["steps"] > 1), (count, count > 1920))
+    def test_a_range_beyond_the_limit_stays(self):
+        self.check_the_limit()
 
-    def test_several_steps_are_reported(self):
+    def test_steps_are_counted(self):
         self.fill("b/", 5)
         self.assertEqual(self.delete("b/", "--step", "2")["steps"], 3)
-        self.fill("b/", 4, b"v" * 600_000)
-        self.assertIn(" steps", self.error_of(OK, *PATIENT, "del", "--prefix", "b/", "--return-previous"))
+        self.fill("b/", KEYS_OF_LONG_VALUES, LONG_VALUE)
+        reply = self.delete_by_http("b/", query="&steps")
+        self.assertEqual((reply["deleted"], reply["steps"]), (KEYS_OF_LONG_VALUES, 2))
 
     def test_a_repeat_deletes_nothing_more(self):
-        for name, count, delete in (
-            ("small", 2000, lambda: self.delete("small/", "--idempotency-key", "small")),
-            ("large", LARGE, lambda: self.delete("large/", "--idempotency-key", "large")),
-            ("http", LARGE, lambda: self.delete_by_http("http/", "http")),
+        for name, steps, delete in (
+            ("atomic", 1, lambda: self.delete("atomic/", "--idempotency-key", "atomic")),
+            ("steps", 3, lambda: self.delete("steps/", "--idempotency-key", "steps", "--step", "1000")),
+            ("http", 3, lambda: self.delete_by_http("http/", "http", "&steps")),
         ):
             with self.subTest(name):
-                self.fill(f"{name}/", count)
+                self.fill(f"{name}/", 2500)
                 first = delete()
-                self.assertEqual((first["deleted"], first["steps"] > 1), (count, count == LARGE))
+                self.assertEqual((first["deleted"], first["steps"]), (2500, steps))
                 self.fill(f"{name}/", 3)
                 again = delete()
                 for field in ("deleted", "steps", "index"):
                     self.assertEqual(again[field], first[field])
                 self.assertEqual(self.count(f"{name}/"), 3)
 
-    def test_a_repeat_follows_the_steps_of_the_first_call(self):
-        self.fill("c/", 1200)
-        first = self.delete("c/", "--idempotency-key", "old", "--step", "500")
-        self.fill("c/", 3)
-        again = self.delete("c/", "--idempotency-key", "old")
-        self.assertEqual((again["deleted"], again["steps"], again["index"]), (1200, 3, first["index"]))
-        self.assertEqual(self.count("c/"), 3)
-
     def test_mistakes_delete_nothing(self):
         self.fill("d/", 3)
         self.expect(OK, "put", "other", "v", "--idempotency-key", "used")
         for key in ("used", "k" * 256):
             self.expect(USAGE, "del", "--prefix", "d/", "--idempotency-key", key)
-        self.expect(USAGE, "del", "--from", "e", "--to", "d")
+        for flags in (), ("--return-previous",), ("--step", "5"):
+            self.expect(USAGE, "del", "--from", "e", "--to", "d", *flags)
         self.assertEqual(self.count("d/"), 3)
 
 

@@ -380,7 +380,7 @@ TEST_F(Cli, ARangeIsDeletedInStepsAndEverythingOnlyWithYes) {
   const Output broken = Run(node.address(), "del --prefix p/ --step 10");
   EXPECT_EQ(broken.code, 8) << "whether that step was done is unknown";
   EXPECT_NE(
-      broken.err.find("10 keys deleted so far. To resume, run: quorate del --from \"$(printf 'p/\\0121')\" --to p0"),
+      broken.err.find("10 keys deleted so far. To resume, run: quorate del --from \"$(printf 'p/\\0121')\" --to p0 --step 10"),
       std::string::npos)
       << broken.err;
   steps = 0;
