@@ -296,8 +296,8 @@ Command AddDelete(Syntax app) {
   AddRangeOptions(del, key, arguments->range);
   del.Footer(
       "A range is deleted atomically. Above about 12 MiB or 37,000 short keys, or 1,920 KiB with\n"
-      "--return-previous, no key is deleted. --step deletes a range of any size, but other clients can\n"
-      "read and write between the steps. If a step fails, run the command that the error suggests.\n"
+      "--return-previous, no key is deleted. --step deletes any range, but other clients can\n"
+      "read and write between the steps. If a step fails, the error says how to resume.\n"
       "A range prints the number of deleted keys, or with --return-previous their KEY<tab>VALUE\n"
       "lines (--json: previous_items). If stdout fails or a step's outcome is unknown, its records\n"
       "are printed on stderr. With both --return-previous and --idempotency-key, the range is one\n"

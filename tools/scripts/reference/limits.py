@@ -81,9 +81,7 @@ SECTIONS = {
             size,
             "`TOO_LARGE`, unless the largest value accounts for all but 256 KiB",
         ),
-        Limit(
-            "Keys deleted by one range-delete command", WIRE, "kMaxDeleteRangeKeys", count, "Another command continues"
-        ),
+        Limit("Keys in one step of a range delete", WIRE, "kMaxDeleteRangeKeys", count, "Another command continues"),
         Limit(
             "Bytes after which a step of a range delete, of expiry or of a session's end stops",
             "storage/state/work.h",
@@ -121,8 +119,9 @@ SECTIONS = {
             WIRE,
             "kMaxAtomicDeleteBytes",
             size,
-            "It takes several steps",
+            "`TOO_LARGE`",
         ),
+        Limit("Its keys alone, with 96 bytes for each", WIRE, "kMaxDeletedKeyBytes", size, "`TOO_LARGE`"),
         Limit(
             "Keys that one command visits", WIRE, "kMaxVisitedKeys", count, "`TOO_LARGE`. A lease ends in further steps"
         ),
