@@ -154,6 +154,11 @@ def frame(kind, request_id, header, body=b"", flags=0):
     return FRAME.pack(length, VERSION, kind, flags, request_id, len(header)) + header + body
 
 
+def write_in_run(command, stream=1, starts=False, deadline_ms=30_000):
+    """A request for Connection.call_many()."""
+    return WRITE, encode((1, deadline_ms)), command, stream << 8 | (4 if starts else 0)
+
+
 def hello_frame(cluster_id=0, protocol=VERSION):
     return frame(HELLO, 0, encode((1, protocol)) + fixed64(2, cluster_id) + encode((3, b"jepsen")))
 
@@ -326,6 +331,7 @@ class Reply:
     version: int = 0
     lease: int = 0
     failed_key: bytes = b""  # of a transaction with a false comparison
+    deadline_passed: bool = False
 
     @property
     def ok(self):
@@ -365,7 +371,7 @@ def parse_reply(header, body):
     reply.existed = bool(first(fields, 11)) if 11 in fields else None
     reply.explained, reply.repeated = 5 in fields, bool(first(fields, 6))
     reply.create_index, reply.version, reply.lease = first(fields, 8), first(fields, 9), first(fields, 10)
-    reply.failed_key = first(fields, 12, b"")
+    reply.failed_key, reply.deadline_passed = first(fields, 12, b""), bool(first(fields, 14))
     if 2 in fields:
         reply.certificate = parse_certificate(fields[2][-1])
     return reply
@@ -428,11 +434,11 @@ class Connection:
         return request_id, rest[:header_length], rest[header_length:]
 
     def _send(self, requests):
-        """requests: (type, header, body) each. Returns their ids. Any failure may have sent some of it."""
+        """requests: (type, header, body) each, and optionally flags. Returns their ids. Any failure may have sent some of it."""
         data, ids = bytearray(), []
-        for kind, header, body in requests:
+        for kind, header, body, *flags in requests:
             ids.append(self.next_id)
-            data += frame(kind, self.next_id, header, body)
+            data += frame(kind, self.next_id, header, body, *flags)
             self.next_id += 1
         try:
             self.socket.sendall(data)

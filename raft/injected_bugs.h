@@ -164,6 +164,12 @@ enum class InjectedBug {
   // A command cannot use the allowance that the earlier commands of its chain left unspent.
   kNoCarryOver,
 
+  // ---- The order of a client's writes ----
+  // Not a bug: a node rejects some writes as if it were overloaded.
+  kRandomRejections,
+  // It does the same, and executes the later writes of their runs.
+  kRunNotStopped,
+
   // ---- Bootstrap, elections and membership ----
   // A majority bootstraps a cluster without the other members.
   kFoundByMajority,

@@ -123,6 +123,7 @@ class Replica final : private Applier::Listener,
     bool adds = true;    // to the database; else it is taken up however large that is
     bool accepted_when_frozen = false;  // it also bypasses the limit on the write backlog
     bool may_overtake = false;          // it bypasses the WriteThrottle, as expiry does
+    bool in_run = false;                // see Host::MayEnterLog()
     // A stamped write may be held until this time, to share an append. It is stamped when the wait
     // ends. Any write that is not held ends the wait, so writes keep their order.
     std::optional<raft::Time> hold_until{};

@@ -69,6 +69,7 @@ quorate_library(quorate_server
   protocol/reply_body.cc protocol/required_feature.cc protocol/scan_page_writer.cc protocol/session_memory.cc
   protocol/stages.cc protocol/command_traits.cc protocol/command_validation.cc protocol/known_fields.cc
   protocol/database_growth.cc protocol/leader_validation.cc protocol/part_limits.cc protocol/write_errors.cc
+  protocol/write_runs.cc
   global/attached_keys.cc global/conflict_index.cc global/footprint.cc global/notice_gate.cc
   reads/direct_read_feeder.cc reads/direct_reader.cc reads/direct_reads.cc reads/key_lookup.cc reads/short_page_reader.cc
   reads/kept_views.cc reads/past_reads.cc reads/read_executor.cc reads/read_scheduler.cc reads/record_lookup.cc

@@ -121,6 +121,7 @@ class Server final : private Host {
   void RequestRestart(const std::string& reason) override;
   void OnRemoved(const std::string& reason) override;
   std::vector<Renewal> HeldRenewals() override;
+  bool MayEnterLog(std::uint64_t ticket, raft::Term term) override;
   void OnWrite(std::uint64_t ticket, const WriteResult& result) override;
   void OnRead(const Read& read) override;
   void OnSoftState(const raft::SoftState& state) override;

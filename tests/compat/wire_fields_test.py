@@ -69,6 +69,20 @@ class Fields(unittest.TestCase):
         self.assertEqual(self.report(bytes(FULL)), Code.OK)
         self.assertEqual(self.fetch(FULL.stop).code, Code.OK)
 
+    def test_a_write_that_a_full_session_rejects_stops_its_run(self):
+        self.fill_session()
+        rejected = wire.in_session(wire.put_command(b"run", b"old"), self.session, FULL.stop)
+        replies = self.connection.call_many(
+            [
+                wire.write_in_run(rejected, starts=True),
+                wire.write_in_run(wire.put_command(b"run", b"new")),
+                wire.write_in_run(wire.put_command(b"other stream", b""), stream=31),
+                wire.write_in_run(wire.put_command(b"next run", b""), starts=True),
+            ]
+        )
+        self.assertEqual([reply.code for reply in replies], [Code.OVERLOADED, Code.OVERLOADED, Code.OK, Code.OK])
+        self.assertFalse(self.connection.get(b"run", deadline_ms=DEADLINE_MS).found)
+
     def test_the_oldest_write_and_a_reporting_client_exceed_the_limit(self):
         self.fill_session()
         self.assertEqual(self.fetch(1).code, Code.OK)

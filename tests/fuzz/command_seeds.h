@@ -80,6 +80,7 @@ inline std::vector<wire::Command> HistoryCommands() {
     revoke.set_allowance(allowance);
     revoke.set_chain(1);
     revoke.set_starts_chain(true);
+    revoke.set_in_run(true);
     revoke.set_budget(allowance);
   }
   wire::Expire::Key& named = *add().mutable_expire()->add_keys();

@@ -1,7 +1,7 @@
 # The real state machine against a model. The linker routes mutex locks through pauses.cc, and adds early_sweep.cc.
 quorate_tests(state_property_test QUICK LIBRARIES quorate_state quorate_proto OPTIMIZE 1
               SOURCES state_property_test.cc flush_race_test.cc generator_test.cc
-                      delete_limits_test.cc ignored_deadline_test.cc
+                      delete_limits_test.cc ignored_deadline_test.cc run_order_test.cc
                       frozen_log_test.cc frozen/log_file.cc frozen/scripted_logs.cc
                       command_generator.cc history_generator.cc history_checks.cc pauses.cc early_sweep.cc
                       model/access_model.cc model/history_model.cc model/key_model.cc model/lease_model.cc model/range_model.cc model/state_model.cc

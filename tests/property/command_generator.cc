@@ -400,6 +400,7 @@ void CommandGenerator::AddAllowance(wire::Command& command) {
   command.set_allowance(OneIn(10) ? kAmpleAllowance : random);
   command.set_chain(OneOf({0U, 0U, 1U, 1U, 2U, ~0U}));
   command.set_starts_chain(OneIn(command.chain() == ~0U ? 10 : 2));
+  command.set_in_run(random % 2 == 0);
   command.set_budget(OneOf({0U, 30U, 400U, 20'000U}));
 }
 

@@ -82,6 +82,10 @@ class Host {
   // The renewals among the unanswered writes. Expiry spares what they renew in time.
   virtual std::vector<Renewal> HeldRenewals() { return {}; }
 
+  // Whether a write with Replica::WriteKind::in_run may now enter the log in `term`. It is asked
+  // after all other checks, in the order of the log. Otherwise the write ends with kNotLeader.
+  virtual bool MayEnterLog(std::uint64_t /*ticket*/, raft::Term /*term*/) { return true; }
+
   virtual void OnWrite(std::uint64_t ticket, const WriteResult& result) = 0;
   virtual void OnRead(const Read& read) = 0;
   virtual void OnSoftState(const raft::SoftState& state) = 0;

@@ -23,6 +23,7 @@ struct Proposal {
   bool adds_data = true;              // Replica::WriteKind::adds
   bool accepted_when_frozen = false;  // as in Replica::WriteKind
   bool may_overtake = false;          // likewise
+  bool in_run = false;                // likewise
   raft::Term term = 0;                // the term that this node led on arrival, or 0
   std::size_t bytes = 0;
 };

@@ -11,7 +11,7 @@ constexpr std::string_view kLeaderOnly[] = {
     "Command.notice",     "Command.starts_chain",  "Command.max_result_bytes",
     "Expire.keys",        "Expire.max_bytes",      "Expire.results",
     "ExpireLeases.id",    "Idempotency.max_bytes", "Idempotency.lifetime_us",
-    "UpdateNotices.open", "UpdateNotices.close",
+    "UpdateNotices.open", "UpdateNotices.close",   "Command.in_run",
 };
 
 constexpr wire::Declaration kDeclarations[] = {

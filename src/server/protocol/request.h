@@ -20,6 +20,7 @@
 #include "src/server/protocol/operations.h"
 #include "src/server/protocol/scoped_count.h"
 #include "src/server/protocol/stages.h"
+#include "src/server/protocol/write_runs.h"
 #include "storage/state/key_order.h"
 
 namespace quorate::storage {
@@ -105,6 +106,7 @@ class Client {
   std::size_t scans_running = 0;     // includes abandoned scans until their disk jobs end
   std::size_t record_bytes = 0;  // about the largest record that it has lately read from the disk
   std::map<std::uint64_t, Cursor> cursors;
+  WriteRuns runs;
 };
 
 // The first bytes of a key, which identify a request in logs and traces.
@@ -131,6 +133,8 @@ struct Request {
   Level level = Level::kNone;
   raft::Time received{0};
   raft::Time deadline{0};
+  bool outlasts_deadline =
+      false;  // the client has asked for at least as much time as a node grants
   std::size_t bytes = 0;
   bool uses_reserve = false;  // see Client::reserve
   std::uint64_t caller = 0;   // wire::RequestHeader::caller
@@ -146,6 +150,7 @@ struct Request {
   // These two are for writes, as in wire::RequestHeader.
   std::uint64_t max_result_bytes = 0;
   bool keeps_view = false;
+  RunPosition run;
   // For logs and traces.
   wire::TraceContext trace;  // the client's trace context, if it sent one
   KeyPrefix key;             // the first key of the request

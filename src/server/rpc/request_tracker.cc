@@ -30,6 +30,14 @@ constexpr raft::Duration kExpirySpacing{5'000};
 // during the stall.
 constexpr int kIdlePollsUntilDrained = 20;
 
+wire::Error UnknownAtShutdown() {
+  wire::Error error = MakeError(
+      wire::DEADLINE,
+      "this node is shutting down before the outcome is known. The request may still take effect");
+  error.set_because(wire::SHUTTING_DOWN);
+  return error;
+}
+
 }  // namespace
 
 void PendingRequest::EndMemoryWait() {
@@ -67,11 +75,13 @@ bool RequestTracker::Admit(Request& request, const wire::RequestHeader& header) 
     const bool slow = request.type == wire::FrameType::kSnapshot;
     request.deadline = request.received + std::min(requested, slow ? limits_.max_snapshot_deadline
                                                                    : limits_.max_deadline);
+    request.outlasts_deadline = requested >= limits_.max_deadline;
   }
   if (stopping_) {
     rejected_since_poll_ = true;
     return reject(ShuttingDown());
   }
+  if (request.run.stopped()) return reject(request.run.RunError());
   const auto access = authorizer_.AccessFor(*request.client);
   if (auto authorized = authorizer_.Authorize(request, access.get()); !authorized) {
     const bool needs_leader = request.type == wire::FrameType::kWrite || request.changes_cluster;
@@ -119,11 +129,13 @@ void RequestTracker::Deny(const Request& request, const storage::AccessPolicy& a
     return responder_.Reject(request, Authorizer::DeniedError(request, access));
   }
   const auto charge = std::make_shared<memory::Charge>(ChargeFor(request));
-  catch_up_.Then([this, request, charge, index = access.index](bool caught_up) {
+  catch_up_.Then([this, request, charge, index = access.index,
+                  denied = Authorizer::DeniedError(request, access)](bool caught_up) {
     const auto current = authorizer_.AccessFor(*request.client);
     const bool confirmed = caught_up && current != nullptr && current->index == index;
-    responder_.Reject(request, confirmed ? Authorizer::DeniedError(request, *current)
-                                         : authorizer_.StalePermissionsError());
+    // A later write in this node's log shows that it led, and so knew the current permissions.
+    const bool is_final = confirmed || request.run.passed();
+    responder_.Reject(request, is_final ? denied : authorizer_.StalePermissionsError());
   });
 }
 
@@ -200,11 +212,7 @@ void RequestTracker::Finish() {
   waiting_.ForEach([&](Ticket ticket, PendingRequest& pending) {
     const bool proposed = pending.request.type == wire::FrameType::kWrite && !pending.queued;
     const bool outcome_unknown = proposed || pending.request.changes_cluster;
-    responder_.Reject(pending.request,
-                      outcome_unknown ? MakeError(wire::DEADLINE,
-                                                  "this node is shutting down before the outcome "
-                                                  "is known. The request may still take effect")
-                                      : ShuttingDown());
+    responder_.Reject(pending.request, outcome_unknown ? UnknownAtShutdown() : ShuttingDown());
     Release(ticket);
   });
 }

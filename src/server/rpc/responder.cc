@@ -10,6 +10,7 @@
 #include "src/server/protocol/errors.h"
 #include "src/server/protocol/reply_body.h"
 #include "src/server/tracing/request_log.h"
+#include "src/server/util/clock.h"
 
 namespace quorate::server {
 
@@ -57,6 +58,12 @@ void Responder::SendFrame(const Request& request, const wire::ReplyHeader& heade
 
 void Responder::Reject(const Request& request, wire::Error error, wire::ReplyHeader& header) {
   deps_.metrics.CountRejection(error);
+  // A write whose time is over is not sent again, and so must not hold back the later ones.
+  if (request.run && !request.outlasts_deadline && BootTime() >= request.deadline) {
+    header.set_deadline_passed(true);
+  } else {
+    request.run.OnRejected(error);
+  }
   *header.mutable_error() = std::move(error);
   Send(request, header);
 }

@@ -71,6 +71,10 @@ Request RequestDispatcher::NewRequest(std::shared_ptr<Client> client,
   request.received = BootTime();
   request.deadline = request.received + limits_.default_deadline;
   request.bytes = frame.total_bytes;
+  // The callers of a gateway must not delay each other.
+  if (frame.type == wire::FrameType::kWrite && !request.client->is_gateway) {
+    request.run = request.client->runs.Join(frame.flags);
+  }
   return request;
 }
 

@@ -116,6 +116,12 @@ std::vector<Renewal> Service::HeldRenewals() const {
   return components_->write.HeldRenewals();
 }
 
+// A write whose deadline has passed may belong to a run that has stopped since.
+bool Service::MayEnterLog(std::uint64_t ticket, raft::Term term) {
+  const PendingRequest* const pending = components_->requests.Find(ticket);
+  return pending != nullptr && pending->request.run.EnterLog(term);
+}
+
 void Service::OnWrite(std::uint64_t ticket, const WriteResult& result) {
   components_->write.OnWrite(ticket, result);
 }

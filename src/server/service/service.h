@@ -118,6 +118,7 @@ class Service {
 
   // The Server forwards these results from the replica.
   std::vector<Renewal> HeldRenewals() const;
+  bool MayEnterLog(std::uint64_t ticket, raft::Term term);
   void OnWrite(std::uint64_t ticket, const WriteResult& result);
   void OnRead(const Read& read);
   // Call it after each pass of the replica.

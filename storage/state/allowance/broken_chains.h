@@ -1,4 +1,4 @@
-// Remembers the chains in which a command has exceeded its allowance.
+// Remembers the chains in which a command has exceeded its allowance, or has stopped its run.
 //
 // A chain is the commands of one sender that are in the log together. After one is deferred, so are
 // the others, unread. That keeps their order, and each could otherwise read one large value.
@@ -36,9 +36,9 @@ class BrokenChains {
     return !command.starts_chain() && chains_.contains(command.chain());
   }
   // Records the outcome of a command in the chain.
-  void Update(std::uint64_t chain, bool deferred, KeySpace& rows) {
-    if (deferred && chains_.insert(chain).second) rows.PutRow(RowOf(chain), {});
-    if (!deferred && chains_.erase(chain) > 0) rows.DeleteRow(RowOf(chain));
+  void Update(std::uint64_t chain, bool broken, KeySpace& rows) {
+    if (broken && chains_.insert(chain).second) rows.PutRow(RowOf(chain), {});
+    if (!broken && chains_.erase(chain) > 0) rows.DeleteRow(RowOf(chain));
   }
 
  private:

@@ -28,6 +28,12 @@ std::int64_t CostToChain(const wire::Command& command, const Applied& applied) {
   return static_cast<std::int64_t>(applied.spent + kRewritePenalty * excess);
 }
 
+// The client sends such a command again, so the later ones of its run must not be executed first.
+bool StopsRun(const wire::Command& command, Features features, Outcome outcome) {
+  return command.in_run() && features.Has(feature::kWriteRuns) &&
+         (outcome == Outcome::kUnannounced || outcome == Outcome::kTooManyPending);
+}
+
 }  // namespace
 
 // All balances are zero below feature::kMixedWrites.
@@ -47,7 +53,8 @@ void UpdateChain(const wire::Command& command, const MutationContext& context, A
   if (command.chain() == 0 || !context.features.Has(feature::kAllowances)) return;
   const bool deferred = applied.outcome == Outcome::kDeferred;
   QUORATE_SITUATION_IF("write-deferred", deferred);
-  sessions.chains().Update(command.chain(), deferred, context.keys);
+  const bool breaks = deferred || StopsRun(command, context.features, applied.outcome);
+  sessions.chains().Update(command.chain(), breaks, context.keys);
   if (!context.features.Has(feature::kMixedWrites)) return;
   if (context.meter != nullptr) RecordSpending(*context.meter, context.visits, applied);
   if (command.budget() == 0 && !command.starts_chain() && !deferred) return;

@@ -18,7 +18,7 @@ namespace quorate::storage {
 std::uint64_t AllowanceOf(const wire::Command& command, Features features,
                           const ChainBalances& balances, raft::Index index);
 
-// Records in the command's chain that it was deferred, or what it has left for the next command.
+// Records in the command's chain that it is broken, or what it has left for the next command.
 void UpdateChain(const wire::Command& command, const MutationContext& context, Applied& applied,
                  Sessions& sessions);
 

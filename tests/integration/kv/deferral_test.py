@@ -163,7 +163,7 @@ class Deferrals(DeferralTest):
         self.assertEqual(counts[1], counts[2])
 
     def test_a_client_cannot_choose_its_allowance_or_chain(self):
-        for field in "allowance", "chain", "starts_chain", "budget", "max_result_bytes":
+        for field in "allowance", "chain", "starts_chain", "budget", "max_result_bytes", "in_run":
             header, _ = self.channel.call(write("put", {"key": "k"}, **{field: 1}), "WriteResult")
             self.assertEqual(str(header.error.code), "UNSUPPORTED")
 

@@ -533,6 +533,21 @@ void SessionsBeyondUsersShare(Script& script) {
   for (std::size_t i = 0; i < wire::kMaxSessions * 4 / 5; ++i) script.OpenSession();
 }
 
+// The first put of each chain lacks its notice. Only the second chain is a run.
+void StoppedRun(Script& script) {
+  script.Add([](wire::Command& command) { command.mutable_change_global()->set_add("global/"); });
+  for (const bool in_run : {false, true}) {
+    for (const bool first : {true, false}) {
+      script.Add([&](wire::Command& command) {
+        command.mutable_put()->set_key(first ? "global/key" : "key");
+        command.set_chain(1);
+        command.set_starts_chain(first);
+        command.set_in_run(in_run);
+      });
+    }
+  }
+}
+
 // No cluster lowers its version. Two checks repeat what another has ensured, unless it does.
 void FallingVersion(Script& script) {
   script.Put("key", std::string(100'000, 'v'));
@@ -581,6 +596,7 @@ std::vector<NamedLog> ScriptedLogs(std::uint32_t version) {
                                 {"long-values", LongValuesInOneStep, 12},
                                 {"session-end", FullSession, 12},
                                 {"full-session", FullSession, 20},
+                                {"stopped-run", StoppedRun, 24},
                                 {"falling", FallingVersion, 16},
                                 {"falling-new", FallingVersionOfNewCluster, 14}};
   std::vector<NamedLog> logs;

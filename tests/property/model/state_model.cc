@@ -36,6 +36,7 @@ constexpr std::uint32_t kCommitKeyVersion = 23;
 constexpr std::uint32_t kDigestsVersion = 24;
 constexpr std::uint32_t kLargeDeletesVersion = 24;
 constexpr std::size_t kTokenBytes = 16;
+constexpr std::uint32_t kWriteRunsVersion = 24;
 
 void Reject(Applied& answer, Outcome outcome, std::uint64_t have = 0) {
   answer.outcome = outcome;
@@ -129,8 +130,12 @@ Applied StateModel::Answer(const raft::Entry& entry) {
   global_.Admits(command, command.notice()) ? ExecuteOnce(command, answer)
                                             : Reject(answer, Outcome::kUnannounced);
   if (answer.outcome != Outcome::kDeferred) global_.notices.erase(command.notice());
-  if (answer.outcome == Outcome::kDeferred && command.chain() != 0)
+  const bool is_retried =
+      answer.outcome == Outcome::kUnannounced || answer.outcome == Outcome::kTooManyPending;
+  const bool stops_run = is_retried && command.in_run() && feature_version_ >= kWriteRunsVersion;
+  if ((answer.outcome == Outcome::kDeferred || stops_run) && command.chain() != 0) {
     broken_chains_.insert(command.chain());
+  }
   return answer;
 }
 
