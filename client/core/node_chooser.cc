@@ -68,8 +68,10 @@ NodeChoice NodeChooser::ChoosePinned(Call& call, TimePoint now) {
   if (node->dialable(now)) return node;
   const Breakage& trouble = node->trouble;
   const RetryDecision decision = policy_.OnPinnedNodeDown(call.route.retry, trouble.code);
-  const bool resumes_scan = call.persistent && call.opens_cursor();
-  if (decision.action == RetryDecision::Action::kWait || resumes_scan) return node->retry_at;
+  // A scan resumes there, or a write learns its outcome.
+  const bool needs_node = (call.persistent && call.opens_cursor()) ||
+                          (call.is_write() && call.route.retry.maybe_executed);
+  if (decision.action == RetryDecision::Action::kWait || needs_node) return node->retry_at;
   return TroubleError(
       trouble, "cannot connect to " + Name(*node) + ": " + node->address + " " + trouble.text);
 }

@@ -100,9 +100,7 @@ RetryDecision RetryPolicy::OnRefusal(const RetryFacts& call, RetryProgress& prog
       refusal.code == ErrorCode::kSessionExpired) {
     return {.action = RetryAction::kSucceed};
   }
-  // The node cannot learn the write's outcome, but names a leader that can.
-  if (refusal.error_class == ErrorClass::kUnknown && refusal.leader.node != 0 &&
-      call.kind == RetryFacts::Kind::kWrite && !call.pinned) {
+  if (refusal.error_class == ErrorClass::kUnknown && call.kind == RetryFacts::Kind::kWrite) {
     return OnConnectionLost(call, progress, /*maybe_sent=*/true);
   }
   if (!IsRetriable(call, refusal)) return {.action = RetryAction::kFail};

@@ -6,8 +6,8 @@
 // The main rules:
 // - A request that was certainly not executed is retried until the call's deadline, if the error is
 //   temporary (IsRetriable() in retry_policy.cc).
-// - A write that may have been executed is never sent again, unless it belongs to a session. The
-//   cluster executes each write of a session only once.
+// - A write that may have been executed is sent again only if it has a session or an idempotency
+//   key, with which the cluster executes it once. It then continues until its deadline.
 // - Reads, lease keep-alives and changes of membership or leadership may always be sent again.
 // - A retry is immediate if another node is likely to do better, and otherwise follows a backoff.
 // - A call fails before its deadline if all nodes keep refusing connections.

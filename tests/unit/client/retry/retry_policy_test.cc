@@ -147,6 +147,8 @@ TEST(RetryPolicy, FailsOnFinalAndUnknownRefusals) {
   for (const RetryFacts& call : {kRead, kPlainWrite, kSessionWrite, kClusterChange, kWatch}) {
     EXPECT_EQ(AfterFirstRefusal(call, ErrorOf(ErrorCode::kDenied, ErrorClass::kFinal)),
               Action::kFail);
+  }
+  for (const RetryFacts& call : {kRead, kPlainWrite, kClusterChange, kWatch}) {
     EXPECT_EQ(AfterFirstRefusal(call, ErrorOf(ErrorCode::kDeadline, ErrorClass::kUnknown)),
               Action::kFail);
   }
@@ -191,9 +193,9 @@ TEST(RetryPolicy, RetriesANodesTimeoutOnlyForReadsWithTimeLeftOrOtherNodesToAsk)
   EXPECT_EQ(AfterFirstRefusal(kWatch, timeout), Action::kRetryNow);
 }
 
-TEST(RetryPolicy, AsksTheNamedLeaderForAnUnknownOutcomeOnlyIfResendingIsSafe) {
+TEST(RetryPolicy, ResendsAfterAnUnknownOutcomeOnlyIfThatIsSafe) {
   Error unknown = ErrorOf(ErrorCode::kDeadline, ErrorClass::kUnknown);
-  EXPECT_EQ(AfterFirstRefusal(kSessionWrite, unknown), Action::kFail);
+  EXPECT_EQ(AfterFirstRefusal(kSessionWrite, unknown), Action::kRetryNow);
   unknown.leader.node = 2;
   EXPECT_EQ(AfterFirstRefusal(kPlainWrite, unknown), Action::kFail);
   RetryProgress progress = NewProgress();
