@@ -31,11 +31,11 @@ add_subdirectory(tls)
 add_library(quorate_client STATIC
   bulk_client.cc client.cc client_history.cc member_client.cc tool_calls.cc
   call/call_reporter.cc call/call_trace.cc call/cancellation.cc call/commands.cc call/loop_handle.cc call/owning_process.cc call/session.cc
-  call/strand.cc call/watch_state.cc
+  call/strand.cc call/watch_state.cc call/write_scope.cc
   call/call_group.cc call/callback_gate.cc call/pending_releases.cc call/plain_transaction.cc
   core/call_errors.cc core/call_scheduler.cc core/consistency_tracker.cc core/core.cc core/release_finisher.cc
   core/attempt.cc core/attempt_planner.cc core/node_chooser.cc core/node_evidence.cc core/read_racer.cc core/read_steps.cc
-  core/router.cc core/watch_router.cc core/write_order.cc
+  core/router.cc core/watch_router.cc core/write_index.cc core/write_lane.cc core/write_order.cc
   core/leader_inquiry.cc core/member_refresher.cc core/restore_recovery.cc core/session_manager.cc
   net/codec.cc net/history_codec.cc net/connection.cc net/connection_pool.cc net/node_selector.cc net/node_surveyor.cc
   net/node_table.cc net/page_codec.cc net/silence_probe.cc net/status_codec.cc net/tls_dialer.cc

@@ -25,6 +25,12 @@ void LoopHandle::ReportLockLost(std::shared_ptr<SessionState> session, std::stri
   if (!closed_) strand_.Post(std::move(report));
 }
 
+void LoopHandle::EndHold(std::uint64_t serial) {
+  Post([weak = target_, serial] {
+    if (const auto target = weak.lock()) target->EndHold(serial);
+  });
+}
+
 void LoopHandle::Abandon(std::shared_ptr<SessionState> session) {
   if (inherited()) return KeepForever(std::move(session));
   const MutexLock lock(mutex_);

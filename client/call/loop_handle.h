@@ -1,8 +1,9 @@
 // Passes events to a client's loop: a cancellation, the loss of a lock, and the destruction of a
-// session's last handle. They can happen on any thread, even after the client and its loop have
-// been destroyed.
+// RangeHold or of a session's last handle. They can happen on any thread, even after the client and
+// its loop have been destroyed.
 #pragma once
 
+#include <cstdint>
 #include <functional>
 #include <memory>
 #include <string>
@@ -31,6 +32,7 @@ class LoopHandle {
     virtual void OnLockLost(const std::shared_ptr<SessionState>& session, std::string reason) = 0;
     // TakeAbandoned() has new sessions.
     virtual void EndAbandonedSessions() = 0;
+    virtual void EndHold(std::uint64_t serial) = 0;
   };
 
   LoopHandle(Strand strand, std::weak_ptr<Target> target,
@@ -46,6 +48,8 @@ class LoopHandle {
   void Cancel(std::shared_ptr<const CallList> calls);
   // Asks the client to end a session whose lock was lost. Does nothing after Close().
   void ReportLockLost(std::shared_ptr<SessionState> session, std::string reason);
+  // Asks the client to release the writes that wait for a RangeHold. Does nothing after Close().
+  void EndHold(std::uint64_t serial);
   // Asks the client to close a session whose last handle is gone.
   void Abandon(std::shared_ptr<SessionState> session);
   // Returns the sessions that were abandoned since the last call. Also works after Close().

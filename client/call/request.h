@@ -20,6 +20,8 @@
 
 namespace quorate::internal {
 
+struct RangeHold;
+
 // A request without arguments, such as status.
 struct EmptyRequest {};
 
@@ -31,6 +33,7 @@ struct WriteRequest {
   // Execute(): the positions of the increments in each branch, which the reply does not mark.
   std::vector<int> then_increments{};
   std::vector<int> otherwise_increments{};
+  std::shared_ptr<RangeHold> hold{};  // of the operation whose step this is
 };
 
 struct OpenSessionRequest {

@@ -104,6 +104,11 @@ Error DeadlineError(const Call& call, const NodeTable& nodes,
     return MakeError(ErrorCode::kDeadline, ErrorClass::kNotExecuted,
                      passed + " while the request waited for earlier writes in its session");
   }
+  if (call.write.ended_parked) {
+    return MakeError(
+        ErrorCode::kDeadline, ErrorClass::kNotExecuted,
+        passed + " while the write waited for this client's earlier writes of its keys");
+  }
   std::string reason = call.in_flight() ? "no answer to the last request" : "not executed";
   if (call.wants_leader() && nodes.leader() == nullptr) reason = "no leader";
   const std::string node_errors = nodes.Troubles();

@@ -15,7 +15,7 @@ constexpr std::chrono::milliseconds kShortestSuspend{10};
 }  // namespace
 
 void CallScheduler::Add(CallPtr call) {
-  call->serial = ++last_serial_;
+  Renumber(*call);
   if (call->counts_suspend) {
     call->times.started_at_boot_time = BootClock::now();
     if (++counting_suspend_ == 1) armed_for_ = TimePoint::max();  // the timer must fire sooner

@@ -31,6 +31,8 @@ class CallScheduler {
   // The call wakes at CallTimes::wake. Add() and SetWake() leave ArmTimer() to the caller.
   void Add(CallPtr call);
   CallPtr Remove(Call& call);
+  // Makes the call count as submitted now.
+  void Renumber(Call& call) { call.serial = ++last_serial_; }
   void SetWake(Call& call, TimePoint wake) { calls_.SetWake(call, wake); }
   // Wakes the call at `time`, or at the deadline of its current step if that is earlier.
   void WakeAt(Call& call, TimePoint time);

@@ -11,6 +11,8 @@
 //   node_evidence.h        updates the node table from the outcomes of calls
 //   read_steps.h           the level and the deadline of each step of a read
 //   write_order.h          keeps the order of writes across their retries
+//   write_lane.h           its queues, each with a window for its unanswered writes
+//   write_index.h          finds the earlier writes of a write's keys
 //   leader_inquiry.h       avoids copies of a write while the leader is silent
 //   call_progress.h        what postpones the deadline of a bulk transfer
 //   call_scheduler.h       the outstanding calls, their deadlines and retry times
@@ -104,6 +106,7 @@ class Core final : public std::enable_shared_from_this<Core>,
     sessions_.OnLockLost(session, std::move(reason));
   }
   void EndAbandonedSessions() override;
+  void EndHold(std::uint64_t serial) override { router_.EndHold(serial); }
 
   // ConnectionPool::Listener.
   bool OnReply(CallAttempt& attempt, const wire::Frame& frame) override;

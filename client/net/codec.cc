@@ -215,7 +215,8 @@ void Codec::AppendRequest(std::string& out, std::uint64_t request, const Call& c
     }
     default:
       FillHeader(request_, call, deadline_ms);
-      wire::AppendFrame(out, call.operation.type, 0, request, request_, BodyOf(call.request));
+      wire::AppendFrame(out, call.operation.type, call.write.frame_flags, request, request_,
+                        BodyOf(call.request));
   }
 }
 

@@ -5,7 +5,9 @@
 #include <memory>
 #include <string>
 #include <utility>
+#include <variant>
 
+#include "client/call/range_hold.h"
 #include "client/common/idempotency_key.h"
 #include "client/operations/range_transaction.h"
 #include "client/proto/limits.h"
@@ -48,12 +50,14 @@ class SteppedDeleteOperation final : public ComposedOperation<DeleteRangeReply> 
 
  private:
   void Start() override { SubmitNextStep(); }
+  void OnComplete(Result<DeleteRangeReply>& /*result*/) override { hold_.reset(); }
 
   void SubmitNextStep() {
     WriteOptions step = options_;
     step.idempotency_key = IdempotencyKeyOfStep(options_.idempotency_key, steps_);
-    SubmitStep(Calls::MakeDeleteRange(remaining_, wire::kMaxDeleteRangeKeys, step),
-               &SteppedDeleteOperation::OnStep);
+    CallPtr call = Calls::MakeDeleteRange(remaining_, wire::kMaxDeleteRangeKeys, step);
+    if (auto* request = std::get_if<WriteRequest>(&call->request)) request->hold = hold_;
+    SubmitStep(std::move(call), &SteppedDeleteOperation::OnStep);
   }
 
   void OnStep(Result<DeleteRangeReply> step) {
@@ -74,6 +78,7 @@ class SteppedDeleteOperation final : public ComposedOperation<DeleteRangeReply> 
   }
 
   Range remaining_;
+  std::shared_ptr<RangeHold> hold_ = std::make_shared<RangeHold>(remaining_);
   const WriteOptions options_;
   std::uint64_t deleted_ = 0;
   std::uint64_t steps_ = 0;  // that have succeeded

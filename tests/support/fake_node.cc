@@ -126,7 +126,8 @@ bool FakeSession::TakeFrames() {
     const FakeRequest request{.type = frame.type,
                               .id = frame.request_id,
                               .header = std::string(frame.header),
-                              .body = std::string(frame.body)};
+                              .body = std::string(frame.body),
+                              .flags = frame.flags};
     Script script;
     {
       const std::lock_guard lock(node_.mutex_);

@@ -28,6 +28,7 @@ struct FakeRequest {
   std::uint64_t id = 0;
   std::string header;
   std::string body;
+  std::uint16_t flags = 0;
 
   wire::Command command() const;
   wire::GetRequest get() const;

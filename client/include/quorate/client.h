@@ -148,6 +148,7 @@ class Client : public AsyncLeaseCalls {
   Result<DeleteRangeReply> DeleteAll(const Range& range, const WriteOptions& o = {});
   // Deletes a range of any size in steps of DeleteRange(), between which other clients may read and
   // write. Each has the whole timeout. After an error, the finished steps stay: call it again.
+  // This client's later writes of the range, or of the same ordered session, wait for its end.
   Result<DeleteRangeReply> DeleteAllInSteps(const Range& range, const WriteOptions& o = {});
   // Reads the key, calls `function` on this thread, and writes its result if the key is unchanged.
   // After a conflict it backs off and starts again. The result is applied at most once.

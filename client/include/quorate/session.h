@@ -22,7 +22,7 @@ struct SessionOptions {
   // Writes take effect in the order in which they were asked for: each waits for the one before it
   // to be answered. After one that ended as ErrorClass::kUnknown, later ones are executed only if
   // it was; else they fail with kOutOfOrder, and another session must be opened. Without `ordered`,
-  // a write overtakes an earlier one if a node rejects only that one, or leaves it unanswered.
+  // only the writes of one key keep their order (docs/concepts/writes-and-sessions.md).
   bool ordered = false;
   // Called on the loop, at most once, when the session is known to have ended, or could not be kept
   // for its whole ttl: from then on somebody else may hold what was attached to it. The client
