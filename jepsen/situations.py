@@ -150,6 +150,7 @@ AREAS = {
         "idempotent-write-repeated": "a repeated write with an idempotency key",
         "idempotency-key-left-unused": "a commit of Transact that fails, and leaves its idempotency key unused",
         "write-deferred": "a write that exceeds its allowance and is deferred",
+        "write-follows-rejection": "a write that is rejected because an earlier one of its client was",
         "key-expired": "an expired key",
         "deadline-outdated": "a due deadline of a key that was rewritten since",
         "lease-expired": "an expired lease",
@@ -186,6 +187,7 @@ AREAS = {
     "Client calls": {
         "client-write-resent": "a session write that is resent after a lost connection",
         "client-write-held": "a write that waits for an earlier one of its client",
+        "client-write-parked": "a write that waits for an earlier one of the same key, while others pass",
         "client-write-unknown": "a write that must not be resent after a lost connection",
         "client-silent-node-left": "a call that leaves a silent node",
         "client-read-raced": "a slow read that also asks another node",

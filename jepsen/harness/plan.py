@@ -161,7 +161,8 @@ class Plan:
         if not self.kind.run:
             return self
         share = self.kind.share
-        return replace(self, workload=self.kind.beside, rate=self.rate * share, clients=math.ceil(self.clients * share))
+        return replace(self, workload=self.kind.beside, rate=self.rate * share, clients=math.ceil(self.clients * share),
+                       control="" if self.control in self.kind.controls else self.control)
 
     @property
     def recovery(self):

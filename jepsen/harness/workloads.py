@@ -205,6 +205,10 @@ _ENTRIES = (
         run="harness.library.run",
         share=0.1,
         programs=("quorate-library",),
+        controls={
+            "steps-hold-nothing": "a delete in steps does not hold back its client's later writes",
+            "never-resent": "a write that is safe to resend fails at its first unknown outcome",
+        },
         history_prefix="lib/",
         retention="24h",
         server_settings={"--watch-bytes": "4KiB"},  # A mirror must reload after missing about a second.

@@ -3,7 +3,7 @@
 from collections.abc import Collection
 
 # These controls only make a rare path common. A test with one is judged like a test of the real server.
-HARMLESS = ("small-allowances", "separate-values")
+HARMLESS = ("small-allowances", "separate-values", "random-rejections")
 
 EXPECTED = {
     "unconfirmed-read": ("stale-read", "certificates"),
@@ -12,6 +12,9 @@ EXPECTED = {
     "no-dedupe": ("duplicate",),
     "ignored-idempotency-keys": ("wrong-sum",),
     "deferred-twice": ("duplicate",),
+    "run-not-stopped": ("library-writes",),
+    "steps-hold-nothing": ("library-writes",),
+    "never-resent": ("library-writes",),
     "no-wait-after-notice": ("stale-read",),
     "ignored-notice": ("stale-read",),
     "local-at-any-age": ("stale-read",),

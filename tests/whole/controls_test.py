@@ -30,6 +30,7 @@ SAMPLE = (
     "unconfirmed-read",
     "last-contact",
     "deferred-twice",
+    "run-not-stopped",
     "session-expires-early",
     "watch-twice",
     "snapshot-skips-changes",

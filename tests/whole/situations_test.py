@@ -36,6 +36,7 @@ PARTITION_TESTS = {
     "-w register --faults crash-at-switch@0.3-12 --time 13": "install-interrupted snapshot-installed",
     "-w idempotent --secure --faults kill-all@1-2 --time 4": "idempotent-write-repeated log-replayed",
     "-w append --control small-allowances --faults none --time 2": "write-deferred",
+    "-w library --control random-rejections --faults none --time 4": "write-follows-rejection",
     "-w expiry --read strong-local --nodes 1 --faults pause-leader@2-4.5 --time 6": "cluster-clock-gap local-read-withdrawn",
     "-w global --rate 200 --faults isolate-leader@1-3,rolling-restart@3.5-6 --time 7": (
         "local-read-old-anchor local-read-under-notice notice-outlives-term notice-restored"

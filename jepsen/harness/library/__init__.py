@@ -4,6 +4,7 @@
     ledger.py     the versions that the cluster stored, and when clients first knew of them
     checker.py    turns the journal (library.jsonl) into rows of results.json
     writes.py     the rules for outcomes, ordered sessions, Update and Transact
+    pipelines.py  the rules for the order of one key's writes, and for resending them
     unversioned.py  the rules for keys without history
     reads.py      the rules for tokens, levels, scans and snapshots
     watches.py    the rules for watches and mirrors

@@ -6,7 +6,7 @@ import itertools
 from collections.abc import Callable
 
 from harness import outcome
-from harness.library import holds, reads, touches, unversioned, watches, writes
+from harness.library import holds, pipelines, reads, touches, unversioned, watches, writes
 from harness.library.ledger import Json, Ledger, Problems
 from harness.neighbours.health import Health
 
@@ -26,6 +26,9 @@ def _rules(health: Health | None) -> dict[str, Rules]:
         "library-writes": {
             "write": [writes.outcome, writes.effect, writes.rewrites],
             "ordered": [writes.order],
+            "pipeline": [pipelines.order],
+            "resendable": [pipelines.persistence],
+            "refill": [pipelines.refill],
             "clear": [writes.cleared],
             "unversioned-put": [unversioned.found],
             "unversioned-compare": [unversioned.comparison],
@@ -56,6 +59,8 @@ def _by_kind(entries: list[Json]) -> dict[str, list[Json]]:
     for entry in entries:
         kinds[entry["f"]].append(entry)
     kinds["guarded"] = [write for write in kinds["write"] if "guard" in write]
+    kinds["resendable"] = [write for write in kinds["write"] if write.get("resendable")]
+    kinds["pipeline"] = pipelines.of(kinds["write"])
     ordered = sorted((write for write in kinds["write"] if "order" in write), key=lambda write: write["session"])
     for session, group in itertools.groupby(ordered, key=lambda write: write["session"]):
         own = list(group)

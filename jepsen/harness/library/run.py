@@ -29,6 +29,7 @@ class Run(Application):
             "timeout_ms": round(self.plan.timeout * 1000),
             "certs": str(self.cluster.directory / "certs") if self.plan.secure else "",
             "patience_ms": PATIENCE * 1000,
+            "bug": self.plan.control,
         }
 
     def check(self, journal: list[Json]) -> list[Json]:

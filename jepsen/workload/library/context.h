@@ -29,6 +29,8 @@ class Context {
   explicit Context(Json settings);
 
   std::uint64_t Number(const char* setting) const { return settings_.at(setting); }
+  // Whether --control names this injected bug.
+  bool HasBug(const char* name) const { return settings_.at("bug").get<std::string>() == name; }
   // Clients with consecutive numbers are at different sites.
   Options OptionsOf(std::uint64_t number) const;
   Client& client(std::uint64_t number) const { return *clients_[number % clients_.size()]; }

@@ -26,9 +26,11 @@ struct RoleKind {
   int pause_ms;           // at most, between two rounds
 };
 
-constexpr std::array<RoleKind, 20> kRoles = {{
+constexpr std::array<RoleKind, 22> kRoles = {{
     {"a write", WriteOnce, 2, 200},
     {"a session's write", WriteInSession, 2, 200},
+    {"a pipeline of writes", WritePipeline, 2, 600},
+    {"a delete in steps", RefillBehindSteps, 1, 5000},
     {"a long write", WriteBallast, 2, 1500},
     {"a burst of writes", WriteTail, 2, 3000},
     {"a closing client", WriteAndClose, 1, 2000},

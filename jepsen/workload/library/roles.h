@@ -19,6 +19,10 @@ void WriteTail(const Actor& actor);
 void WriteManyKeys(const Actor& actor);
 void WriteLongValues(const Actor& actor);
 
+// pipelines.cc
+void WritePipeline(const Actor& actor);
+void RefillBehindSteps(const Actor& actor);
+
 // transactions.cc
 void UpdateOrTransact(const Actor& actor);
 

@@ -88,7 +88,18 @@ def ordered(*writes):
     return [write | {"session": 1, "order": order} for order, write in enumerate(writes)]
 
 
+def pipelined(*writes):
+    return [write | {"pipeline": A, "position": position} for position, write in enumerate(writes)]
+
+
+RESENDABLE = UNKNOWN | {"resendable": True, "error": "DEADLINE", "timeout_ms": 15}
+REFILL = {"f": "refill", "index": 8, "last_step": 7}
+
 CORRECT = [
+    *pipelined(TRANSACT | {"result": "info"}, PUT, UNKNOWN, GUARDED),
+    RESENDABLE,
+    RESENDABLE | {"error": "CANCELLED", "timeout_ms": 100},
+    REFILL,
     *ordered(PUT, TRANSACT, UNKNOWN, UNKNOWN | {"result": "fail", "error": "OUT_OF_ORDER"}),
     GUARDED,
     CLEAR,
@@ -134,6 +145,10 @@ BROKEN = {
         ("its get", TRANSACT | {"result": "info", "steps": [["get", B1, None], *STEPS]}),
         ("its scan", TRANSACT | {"steps": [*STEPS, ["scan", ALL, 1, False, AT_5[:1]]]}),
         ("before an earlier write", *ordered(TRANSACT, PUT)),
+        ("after a later write", *pipelined(TRANSACT, PUT)),
+        ("after a later write", *pipelined(TRANSACT, UNKNOWN, PUT | {"result": "info"})),
+        ("gave up", RESENDABLE | {"timeout_ms": 100}),
+        ("before the last step", REFILL | {"last_step": 9}),
         ("was not executed", *ordered(UNKNOWN, PUT)),
         ("out of order", *ordered(PUT, UNKNOWN | {"result": "fail", "error": "OUT_OF_ORDER"})),
         ("at index 6", CLEAR | {"index": 6}),
