@@ -38,7 +38,7 @@ struct Recovered {
   storage::OpenStateMachine open;
   storage::OpenStateMachine open_for_rebuild;
   std::optional<storage::ApplyStop> last_stop;
-  bool state_lost = false;              // the database must be rebuilt from a snapshot
+  bool state_lost = false;  // the database must be rebuilt from a snapshot
   bool database_set_aside = false;
   RollbackState evidence;
   PendingAccess pending_access;
