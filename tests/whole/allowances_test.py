@@ -32,6 +32,7 @@ class Allowances(SimulationTest):
         steady = replace(conditions.of_seed(1).without_stalls(), late_one_in=0)
         seen = json.loads(self.script(Path(__file__).with_name("late_deletes.py").read_text() + "report()", steady))
         self.assertEqual(seen.pop("late"), ["OVERLOADED", 12_000])
+        self.assertEqual(seen.pop("run"), ["OVERLOADED", 12_000], "the rejection precedes the later put")
         self.assertEqual(seen, dict.fromkeys(("early", "unlimited", "global"), ["OK", 0]))
 
     def test_the_injected_bug_repeats_writes(self):
