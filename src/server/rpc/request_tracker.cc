@@ -38,6 +38,14 @@ wire::Error UnknownAtShutdown() {
   return error;
 }
 
+// NOT_LEADER is final for a pinned write, so its client may never start another run.
+wire::Error ErrorOfStoppedRun(const RunPosition& run, bool is_leader) {
+  if (!is_leader || run.RunError().code() != wire::NOT_LEADER) return run.RunError();
+  return MakeError(wire::SUPERSEDED,
+                   "an earlier write of this connection was rejected before this node became the "
+                   "leader, so this one was not executed. Retry");
+}
+
 }  // namespace
 
 void PendingRequest::EndMemoryWait() {
@@ -81,7 +89,7 @@ bool RequestTracker::Admit(Request& request, const wire::RequestHeader& header) 
     rejected_since_poll_ = true;
     return reject(ShuttingDown());
   }
-  if (request.run.stopped()) return reject(request.run.RunError());
+  if (request.run.stopped()) return reject(ErrorOfStoppedRun(request.run, authorizer_.is_leader()));
   const auto access = authorizer_.AccessFor(*request.client);
   if (auto authorized = authorizer_.Authorize(request, access.get()); !authorized) {
     const bool needs_leader = request.type == wire::FrameType::kWrite || request.changes_cluster;

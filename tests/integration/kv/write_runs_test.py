@@ -62,6 +62,17 @@ class Runs(ClusterTest):
             [(Code.COMPARE_FAILED, False), (Code.OVERLOADED, True), (Code.OK, False)],
         )
 
+    def test_a_run_that_a_follower_has_stopped_invites_a_retry_once_that_node_leads(self) -> None:
+        self.cluster = Cluster(3, flags=("--election-timeout", "5s"))
+        self.enterContext(self.cluster).wait_ready(PATIENCE)
+        leader = self.cluster.leader()
+        follower = next(node for node in self.cluster if node is not leader)
+        client = self.enterContext(wire.Connection(follower.address, PATIENCE))
+        self.expect_codes(client, [put(b"k", b"", starts=True), put(b"k", b"")], Code.NOT_LEADER, Code.NOT_LEADER)
+        self.expect(OK, "leader", "move", follower.id)
+        wait_until(lambda: client.put(b"other", b"").ok, PATIENCE, self.cluster.logs)
+        self.expect_codes(client, [put(b"k", b""), put(b"k", b"", starts=True)], Code.SUPERSEDED, Code.OK)
+
     def test_a_write_with_an_idempotency_key_outlasts_the_shutdown_of_a_leader_without_a_quorum(self) -> None:
         self.cluster = Cluster(3, flags=("--election-timeout", "5s"))
         self.enterContext(self.cluster).wait_ready(PATIENCE)
