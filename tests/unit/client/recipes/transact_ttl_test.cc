@@ -82,6 +82,11 @@ TEST_F(UsedTtls, EveryKindOfUseConflicts) {
       [](const KeyTtl& ttl) { return ttl != Optional(); },
       [](const KeyTtl& ttl) { return ttl != KeyTtl(); },
       [](const KeyTtl& ttl) { return std::chrono::seconds(1) < ttl; },
+      [](const KeyTtl& ttl) { return ttl.transform([](auto left) { return left; }).has_value(); },
+      [](const KeyTtl& ttl) {
+        return ttl.and_then([](auto left) { return Optional(left); }).has_value();
+      },
+      [](const KeyTtl& ttl) { return ttl.or_else([] { return Optional(); }).has_value(); },
       [](const KeyTtl& ttl) {
         const Optional converted = ttl;
         return converted.has_value();
