@@ -6,6 +6,7 @@
 #include "storage/state/commands/features.h"
 #include "tests/property/command_generator.h"
 #include "tests/property/model/digest_model.h"
+#include "tests/property/model_record.h"
 
 namespace quorate::property {
 

@@ -133,8 +133,7 @@ struct Request {
   Level level = Level::kNone;
   raft::Time received{0};
   raft::Time deadline{0};
-  bool outlasts_deadline =
-      false;  // the client has asked for at least as much time as a node grants
+  bool outlasts_deadline = false;  // the client may wait longer than a node does
   std::size_t bytes = 0;
   bool uses_reserve = false;  // see Client::reserve
   std::uint64_t caller = 0;   // wire::RequestHeader::caller

@@ -35,8 +35,8 @@ constexpr std::uint32_t kOneTransactionVersion = 23;
 constexpr std::uint32_t kCommitKeyVersion = 23;
 constexpr std::uint32_t kDigestsVersion = 24;
 constexpr std::uint32_t kLargeDeletesVersion = 24;
-constexpr std::size_t kTokenBytes = 16;
 constexpr std::uint32_t kWriteRunsVersion = 24;
+constexpr std::size_t kTokenBytes = 16;
 
 void Reject(Applied& answer, Outcome outcome, std::uint64_t have = 0) {
   answer.outcome = outcome;
