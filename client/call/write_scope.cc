@@ -1,6 +1,6 @@
 #include "client/call/write_scope.h"
 
-#include <algorithm>
+#include <bit>
 #include <cstdint>
 #include <string_view>
 #include <utility>
@@ -12,7 +12,7 @@ namespace quorate::internal {
 namespace write_scope {
 namespace {
 
-// The kinds of names. kEndOfKeys directly follows kKey.
+// The first byte of a span's bounds. kEndOfKeys directly follows kKey.
 constexpr char kKey = 'k';
 constexpr char kEndOfKeys = 'l';
 constexpr char kLease = 'r';
@@ -24,39 +24,34 @@ class Builder {
   explicit Builder(std::uint64_t serial) : serial_(serial) {}
 
   void Add(const wire::Command& command);
-  void AddKey(std::string_view key) { scope.names.push_back(Name(kKey, key)); }
+  void AddKey(std::string_view key) { AddName(Name(kKey, key)); }
   void AddKeys(std::string_view first, std::string_view last) {
     if (!last.empty() && last <= first) return;
-    if (last.size() == first.size() + 1 && last.starts_with(first) && last.back() == '\0') {
-      return AddKey(first);
-    }
     scope.spans.push_back({Name(kKey, first), Name(last.empty() ? kEndOfKeys : kKey, last)});
   }
   // Each use of a lease or a session has a name of its own, so that uses do not overlap each other.
-  void AddUse(char kind, std::uint64_t id) {
-    if (id != 0) scope.names.push_back(NameOfId(kind, id) + '/' + std::to_string(serial_));
+  void AddUse(char type, std::uint64_t id) {
+    if (id != 0) AddName(NameOfId(type, id) + '/' + std::to_string(serial_));
   }
-  void AddExclusiveUse(char kind, std::uint64_t id) {
-    scope.names.push_back(NameOfId(kind, id) + '/');
-  }
-  void AddAllUses(char kind, std::uint64_t id) {
-    if (id != 0) scope.spans.push_back({NameOfId(kind, id) + '/', NameOfId(kind, id) + '0'});
+  void AddAllUses(char type, std::uint64_t id) {
+    if (id != 0) scope.spans.push_back({NameOfId(type, id) + '/', NameOfId(type, id) + '0'});
   }
 
   WriteScope scope;
 
  private:
-  static std::string Name(char kind, std::string_view name) {
-    return std::string(1, kind).append(name);
+  static std::string Name(char type, std::string_view name) {
+    return std::string(1, type).append(name);
   }
-  static std::string NameOfId(char kind, std::uint64_t id) {
-    return Name(kind, std::to_string(id));
+  static std::string NameOfId(char type, std::uint64_t id) {
+    return Name(type, std::to_string(id));
   }
 
+  void AddName(const std::string& name) { scope.spans.push_back({name, name + '\0'}); }
   void AddStored(std::string_view key, std::uint64_t lease = 0) {
     AddKey(key);
     AddUse(kLease, lease);
-    scope.stores = true;
+    scope.kind.stores = true;
   }
   void Add(const wire::KeyRange& range) {
     range.has_last() ? AddKeys(range.first(), range.last()) : AddKey(range.first());
@@ -117,7 +112,7 @@ void Builder::Add(const wire::Command& command) {
     case wire::Command::kChangeHistory:
     case wire::Command::kCompactHistory:
     case wire::Command::kRevokeSessions:
-      return AddExclusiveUse(kSettings, static_cast<std::uint64_t>(command.operation_case()));
+      return AddAllUses(kSettings, static_cast<std::uint64_t>(command.operation_case()));
     case wire::Command::kOpenSession:
     case wire::Command::kKeepSession:
     case wire::Command::kKeepLease:
@@ -134,14 +129,8 @@ void Builder::Add(const wire::Command& command) {
   }
 }
 
-bool Overlaps(const WriteScope::Span& span, const WriteScope& other) {
-  const auto contains = [&span](const std::string& name) {
-    return span.first <= name && name < span.last;
-  };
-  const auto meets = [&span](const WriteScope::Span& one) {
-    return span.first < one.last && one.first < span.last;
-  };
-  return std::ranges::any_of(other.names, contains) || std::ranges::any_of(other.spans, meets);
+int MagnitudeOf(std::uint64_t number) {
+  return static_cast<int>((std::bit_width(number) + 2) / 3);
 }
 
 }  // namespace
@@ -159,18 +148,17 @@ WriteScope ScopeOf(const Call& call) {
   }
   const SessionState* const session = call.write.session.get();
   if (call.in_sequence()) {
-    session->options.ordered ? builder.AddExclusiveUse(write_scope::kSession, session->id)
+    session->options.ordered ? builder.AddAllUses(write_scope::kSession, session->id)
                              : builder.AddUse(write_scope::kSession, session->id);
   } else if (session != nullptr && session->guarded) {
     builder.AddKey(session->guard_key);  // the release of a lock
   }
+  WriteKind& kind = builder.scope.kind;
+  kind.operation = call.operation.name;
+  kind.deduplicated = call.in_sequence() || call.write.has_idempotency_key;
+  kind.size = write_scope::MagnitudeOf(call.counted_bytes >> 10);
+  kind.timeout = write_scope::MagnitudeOf(static_cast<std::uint64_t>(call.timeout.count()));
   return std::move(builder.scope);
-}
-
-bool SpansOverlap(const WriteScope& ranges, const WriteScope& other) {
-  return std::ranges::any_of(ranges.spans, [&other](const WriteScope::Span& span) {
-    return write_scope::Overlaps(span, other);
-  });
 }
 
 }  // namespace quorate::internal

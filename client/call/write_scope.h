@@ -2,30 +2,38 @@
 #pragma once
 
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "client/call/call.h"
 
 namespace quorate::internal {
 
-// The names are those of the keys that the write compares, reads or changes, and of its leases and
-// its session. Each begins with one byte for its kind.
+// A leader tends to reject all writes of one kind or none.
+struct WriteKind {
+  std::string_view operation{};
+  bool stores = false;        // it may store a value, so a full database rejects it
+  bool deduplicated = false;  // the cluster stores its result
+  // These two rise by one for each factor of eight. A long timeout tells bulk work apart.
+  int size = 0;
+  int timeout = 0;
+
+  bool operator==(const WriteKind&) const = default;
+};
+
 struct WriteScope {
   struct Span {
     std::string first;
-    std::string last;  // exclusive, and never empty
+    std::string last;  // exclusive, and above `first`
   };
 
-  std::vector<std::string> names;
-  std::vector<Span> spans;
-  bool stores = false;         // it may store a value, so a full database rejects it
+  // They cover the keys that the write compares, reads or changes, its leases and its session.
+  std::vector<Span> spans{};
+  WriteKind kind{};
   bool passes_freeze = false;  // a frozen cluster accepts it
 };
 
 // Parses the command, so a healthy client avoids this. A step has the scope of its RangeHold.
 WriteScope ScopeOf(const Call& call);
-
-// Whether a span of `ranges` overlaps a name or a span of `other`.
-bool SpansOverlap(const WriteScope& ranges, const WriteScope& other);
 
 }  // namespace quorate::internal

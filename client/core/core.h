@@ -11,7 +11,7 @@
 //   node_evidence.h        updates the node table from the outcomes of calls
 //   read_steps.h           the level and the deadline of each step of a read
 //   write_order.h          keeps the order of writes across their retries
-//   write_lane.h           its queues, each with a window for its unanswered writes
+//   write_lane.h           one of its queues, with the run and the window of that queue
 //   write_index.h          finds the earlier writes of a write's keys
 //   leader_inquiry.h       avoids copies of a write while the leader is silent
 //   call_progress.h        what postpones the deadline of a bulk transfer

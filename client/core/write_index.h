@@ -1,13 +1,13 @@
 // Finds the earlier unfinished writes whose scope overlaps that of a write.
 #pragma once
 
+#include <compare>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <set>
 #include <string_view>
-#include <utility>
-#include <vector>
 
 #include "client/call/call.h"
 #include "client/call/write_scope.h"
@@ -18,28 +18,39 @@ namespace quorate::internal {
 class WriteIndex {
  public:
   struct Entry {
-    Call* call = nullptr;  // null for a RangeHold, whose entry also serves its steps
     WriteScope scope{};
-    std::vector<std::uint64_t> waiters{};  // the later writes that have begun to wait for it
+    Call* call = nullptr;  // null between two steps of a RangeHold, which all share one entry
+    bool is_hold = false;
+    std::set<std::uint64_t> waiters{};  // the later writes that have begun to wait for it
   };
-  using Predicate = std::function<bool(const Call* earlier)>;
+  using Predicate = std::function<bool(const Entry& earlier)>;
 
   bool empty() const { return entries_.empty(); }
+  std::size_t size() const { return entries_.size(); }
   Entry* Find(std::uint64_t serial);
-  // Does nothing if the call has an entry.
-  void Add(Call& call);
-  // The serial must have an entry.
+  // The serial must be new for Add(), and must have an entry for Erase().
+  Entry& Add(std::uint64_t serial, WriteScope scope);
   void Erase(std::uint64_t serial);
-  // Returns an earlier overlapping entry whose call matches, or null. Of the entries with one name,
-  // it tests only the latest, which has itself waited for the others.
+  // Returns an earlier overlapping entry that matches, or null. Of the entries with one span, it
+  // tests only the latest, which has itself waited for the others.
   Entry* FindEarlier(std::uint64_t serial, const Predicate& matches);
-  // Returns the serials of all RangeHolds.
-  std::vector<std::uint64_t> Holds() const;
 
  private:
+  // A span, with the common prefix of its bounds. The views point into `entries_`.
+  struct Item {
+    std::string_view stem{};
+    std::string_view first{};
+    std::string_view last{};
+    std::uint64_t serial = 0;
+
+    std::strong_ordering operator<=>(const Item&) const = default;
+  };
+
+  static Item ItemOf(const WriteScope::Span& span, std::uint64_t serial);
+  Entry* FindOverlap(const Item& own, const Predicate& matches);
+
   std::map<std::uint64_t, Entry> entries_;
-  std::set<std::pair<std::string_view, std::uint64_t>> names_;  // The views point into `entries_`.
-  std::map<std::uint64_t, Entry*, std::greater<>> with_spans_;  // the latest first
+  std::set<Item> items_;
 };
 
 }  // namespace quorate::internal

@@ -18,8 +18,7 @@ void WriteLane::OnFailed(const Call& sent, bool overloaded) {
   QUORATE_CLIENT_ASSERT(sent.write.run != run_ || unanswered_ > 0,
                         "a lane counts each unanswered write of its run");
   if (Follows(sent)) {
-    Narrow();
-    probing_ = !overloaded;
+    Narrow(/*probing=*/!overloaded);
     stopped_ = true;
   }
   StopAwaiting(sent);
@@ -37,21 +36,6 @@ void WriteLane::AbandonRun() {
   ++run_;
   unanswered_ = 0;
   blocked_since_.reset();
-}
-
-void WriteLane::Widen() {
-  window_ = probing_ ? kUnlimited : std::min(2 * window_, kUnlimited);
-  probing_ = false;
-}
-
-void WriteLane::Narrow() {
-  window_ = 1;
-  probing_ = false;
-}
-
-void WriteLane::Open() {
-  window_ = kUnlimited;
-  probing_ = false;
 }
 
 }  // namespace quorate::internal

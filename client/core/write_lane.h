@@ -20,12 +20,12 @@ namespace quorate::internal {
 // The lane's methods leave the WriteTurn of a call to WriteOrder. Used only on the client's loop.
 class WriteLane {
  public:
-  using Queue = std::map<std::uint64_t, Call*>;  // by Call::serial
+  // The writes that wait for an attempt, by Call::serial. The first one always has a wake time or
+  // awaits a handshake, and wakes its successor when it leaves.
+  std::map<std::uint64_t, Call*> unsent;
 
-  // The writes that wait for an attempt. The first one always has a wake time or awaits a
-  // handshake, and wakes its successor when it leaves.
-  Queue unsent;
-
+  Call* first() const { return unsent.empty() ? nullptr : unsent.begin()->second; }
+  std::size_t unanswered() const { return unanswered_; }
   bool idle() const { return unsent.empty() && unanswered_ == 0; }
   bool full() const { return unanswered_ >= window_; }
   // Whether the run's replies must arrive before a write goes to `node`.
@@ -45,13 +45,9 @@ class WriteLane {
   // These two are for a write that was sent in this lane, and has ended or needs another attempt.
   // `overloaded` says that its node has rejected it although it leads.
   void OnEnded(const Call& sent) {
-    const bool followed = Follows(sent);
     StopAwaiting(sent);
-    if (!probing_) {
-      window_ = std::min(window_ + 1, kUnlimited);
-    } else if (followed) {
-      Widen();
-    }
+    if (!probing_) window_ = std::min(window_ + 1, kUnlimited);
+    if (probing_ && Follows(sent)) Open();
   }
   void OnFailed(const Call& sent, bool overloaded);
 
@@ -59,10 +55,13 @@ class WriteLane {
   TimePoint EndOfWait(const Call& next, TimePoint now);
   // These two follow such a wait. The first stops counting the run's unanswered writes.
   void AbandonRun();
-  void Widen();
+  void Widen() { window_ = probing_ ? kUnlimited : std::min(2 * window_, kUnlimited); }
 
-  void Narrow();
-  void Open();
+  void Narrow(bool probing) {
+    window_ = 1;
+    probing_ = probing;
+  }
+  void Open() { window_ = kUnlimited; }
 
  private:
   static constexpr std::size_t kUnlimited = std::numeric_limits<std::size_t>::max() / 2;

@@ -1,7 +1,6 @@
 #include "client/core/write_order.h"
 
 #include <algorithm>
-#include <bit>
 #include <memory>
 #include <utility>
 #include <vector>
@@ -20,113 +19,67 @@ constexpr std::chrono::milliseconds kTimeToSplit{250};
 // A lane's first write retries as often as this many writes would by themselves.
 constexpr std::size_t kMaxRetrySpeedup = 8;
 
-// Rises by one whenever `number` grows eightfold.
-int MagnitudeOf(std::uint64_t number) {
-  return static_cast<int>((std::bit_width(number) + 2) / 3);
-}
-
-bool IsInLane(const Call& call) {
-  return call.write.turn == WriteTurn::kQueued || call.write.turn == WriteTurn::kHeld;
+bool WaitsForOtherWrites(const Call& call) {
+  return call.write.turn == WriteTurn::kHeld || call.write.turn == WriteTurn::kParked;
 }
 
 }  // namespace
 
-// Sending.
+// The way of a write.
 
 bool WriteOrder::Admit(Call& call, TimePoint now) {
-  if (std::exchange(call.write.turn, WriteTurn::kOpen) == WriteTurn::kParked) {
-    parked_.erase(call.serial);
-  }
+  call.write.turn = WriteTurn::kOpen;
   if (RangeHold* const hold = call.hold()) {
     if (hold->serial == 0) hold->serial = call.serial;
     call.serial = hold->serial;
-  } else if (index_.empty() && split() == Split::kNone) {
-    return true;
+    holds_.insert(call.serial);
+    StartIndex();
   }
-  index_.Add(call);
-  const auto is_barred = [](const Call* earlier) {
-    return earlier == nullptr || !earlier->write.admitted;
+  if (index_.empty()) return true;
+  AddToIndex(call);
+  const auto awaits_steps = [](const WriteIndex::Entry& earlier) {
+    return earlier.is_hold || !earlier.call->write.admitted;
   };
-  if (WriteIndex::Entry* const earlier = index_.FindEarlier(call.serial, is_barred)) {
-    Park(call, *earlier);
-    return false;
-  }
-  if (call.hold() == nullptr) WakeWaiters(*index_.Find(call.serial), now);
+  if (ParkBehind(call, awaits_steps, now)) return false;
+  WakeWaiters(call.serial);
   return true;
 }
 
-void WriteOrder::OnQueuedInSession(Call& call) {
-  if (call.write.turn != WriteTurn::kNone) index_.Add(call);
-}
-
 bool WriteOrder::TakeOrAwaitTurn(Call& call, const Node& node, TimePoint now) {
-  const bool is_clear = !recovery_ && index_.empty() && lanes_.front().unsent.empty();
-  if (is_clear && call.write.turn == WriteTurn::kOpen && !lanes_.front().MustDrain(node)) {
-    Take(call, node);
-    return true;
-  }
-  if (recovery_ && recovery_->overloaded_since &&
-      now - *recovery_->overloaded_since >= kTimeToSplit) {
-    SplitLanes(Split::kAll, now);
-  }
-  OnWaiting(call);
-  if (!AwaitTurn(call, node, now)) return false;
-  Dequeue(call, now);
-  Take(call, node);
-  if (WriteIndex::Entry* const entry = index_.Find(call.serial); entry && entry->call != nullptr) {
-    WakeWaiters(*entry, now);
-    if (UsesOnlyMainLane()) index_.Erase(call.serial);
-  }
+  WriteProgress& write = call.write;
+  const bool is_clear = backlog_.writes == 0 && index_.empty() && write.turn == WriteTurn::kOpen &&
+                        lanes_.front().unsent.empty() && !lanes_.front().MustDrain(node);
+  if (!is_clear && !AwaitTurn(call, node, now)) return false;
+  const std::size_t stream = (node_ == 0 ? 1 : 1 + kLanes) + write.lane;
+  write.frame_flags = wire::FlagsOfWrite(stream, lanes_[write.lane].Take(call, node));
+  write.turn = WriteTurn::kTaken;
+  write.urgent = false;
   return true;
 }
 
 // Returns true once the wait is over.
 bool WriteOrder::AwaitTurn(Call& call, const Node& node, TimePoint now) {
-  WriteLane& lane = LaneOf(call);
-  if (lane.unsent.begin()->second != &call) return !HoldUntil(call, TimePoint::max(), now);
+  if (now >= backlog_.split_at) SplitLanes(Split::kAll);
+  OnWaiting(call);
+  WriteLane& lane = lanes_[call.write.lane];
+  if (lane.first() != &call) return !HoldUntil(call, TimePoint::max(), now);
   if (lane.MustDrain(node)) {
     if (HoldUntil(call, lane.EndOfWait(call, now), now)) return false;
-    IndexAll();
+    StartIndex();
     lane.AbandonRun();
-  }
-  if (!AwaitEarlierWrites(call, now)) return false;
-  if (lane.full()) {
+  } else if (lane.full()) {
     if (HoldUntil(call, lane.EndOfWait(call, now), now)) return false;
     lane.Widen();
   }
+  Dequeue(call, now);
+  const auto is_outside_run = [&](const WriteIndex::Entry& earlier) {
+    return earlier.is_hold || earlier.call->write.turn != WriteTurn::kTaken ||
+           earlier.call->write.lane != call.write.lane || !lane.Follows(*earlier.call);
+  };
+  if (ParkBehind(call, is_outside_run, now)) return false;
+  WakeWaiters(call.serial);
   return true;
 }
-
-// A write follows its predecessors into their lane, so that one key's writes are still pipelined.
-bool WriteOrder::AwaitEarlierWrites(Call& call, TimePoint now) {
-  WriteIndex::Entry* const earlier = FindEarlierOutside(call, call.write.lane);
-  if (earlier == nullptr) return true;
-  Dequeue(call, now);
-  if (split() != Split::kNone && earlier->call != nullptr &&
-      FindEarlierOutside(call, earlier->call->write.lane) == nullptr) {
-    Enqueue(call, earlier->call->write.lane);
-    scheduler_.WakeAt(call, now);
-  } else {
-    Park(call, *earlier);
-  }
-  return false;
-}
-
-// Returns an earlier overlapping write that the call would not follow in that lane's run.
-WriteIndex::Entry* WriteOrder::FindEarlierOutside(const Call& call, std::uint8_t lane) {
-  return index_.FindEarlier(call.serial, [this, lane](const Call* earlier) {
-    return earlier == nullptr || earlier->write.turn != WriteTurn::kTaken ||
-           earlier->write.lane != lane || !lanes_[lane].Follows(*earlier);
-  });
-}
-
-void WriteOrder::Take(Call& call, const Node& node) {
-  const std::size_t stream = (node_ == 0 ? 1 : 1 + kLanes) + call.write.lane;
-  call.write.frame_flags = wire::FlagsOfWrite(stream, LaneOf(call).Take(call, node));
-  call.write.turn = WriteTurn::kTaken;
-}
-
-// Retries and ends.
 
 void WriteOrder::OnWaiting(Call& call) {
   switch (call.write.turn) {
@@ -138,156 +91,100 @@ void WriteOrder::OnWaiting(Call& call) {
       return;
     case WriteTurn::kTaken:
       return OnRetry(call, nullptr, Clock::now());
-    case WriteTurn::kParked:
-      parked_.erase(call.serial);
-      [[fallthrough]];
     case WriteTurn::kOpen:
-      return Enqueue(call, ChooseLane(call));
+    case WriteTurn::kParked:
+      return Enqueue(call);
   }
 }
 
 void WriteOrder::OnRetry(Call& call, const Error* refusal, TimePoint now) {
   if (call.write.turn != WriteTurn::kTaken) return OnWaiting(call);
   const ErrorCode code = refusal != nullptr ? refusal->code : ErrorCode::kConnectionLost;
-  if (!recovery_) recovery_ = Recovery{.retrying = 0};
-  Recovery& recovery = *recovery_;
-  if (!std::exchange(call.write.retrying, true)) ++recovery.retrying;
-  recovery.obstacle.reset();
-  if (refusal != nullptr && NeedsOperator(code)) recovery.obstacle = *refusal;
-  if (code != ErrorCode::kOverloaded) {
-    recovery.overloaded_since.reset();
-  } else if (!recovery.overloaded_since) {
-    recovery.overloaded_since = now;
-  }
-  WriteLane& lane = LaneOf(call);
-  lane.OnFailed(call, code == ErrorCode::kOverloaded || code == ErrorCode::kDiskFull);
-  if (code == ErrorCode::kDiskFull) SplitLanes(Split::kAll, now);
-  if (code == ErrorCode::kFrozen) SplitLanes(Split::kPassingFreeze, now);
-  Enqueue(call, ChooseLane(call));
+  const bool overloaded = code == ErrorCode::kOverloaded || code == ErrorCode::kDiskFull;
+  WriteLane& lane = lanes_[call.write.lane];
+  lane.OnFailed(call, overloaded);
+  Enqueue(call);
   WakeHeldFirst(lane);
+  AddToBacklog(call);
+  backlog_.obstacle.reset();
+  if (refusal != nullptr && NeedsOperator(code)) backlog_.obstacle = *refusal;
+  // The rejected kind stays in its lane, so a split does not disturb its order.
+  if (overloaded && backlog_.split != Split::kAll) backlog_.kinds.front() = ScopeOf(call).kind;
+  backlog_.split_at =
+      overloaded ? std::min<TimePoint>(backlog_.split_at, now + kTimeToSplit) : TimePoint::max();
+  if (code == ErrorCode::kDiskFull) SplitLanes(Split::kAll);
+  if (code == ErrorCode::kFrozen) SplitLanes(Split::kPassingFreeze);
 }
 
 // Lanes compete for what the node accepts, so they all retry equally often.
 std::chrono::nanoseconds WriteOrder::Shorten(const Call& call,
                                              std::chrono::nanoseconds backoff) const {
-  if (!recovery_ || !IsInLane(call)) return backoff;
-  const WriteLane::Queue& unsent = lanes_[call.write.lane].unsent;
-  if (unsent.begin()->second != &call) return backoff;
-  std::size_t waiting = parked_.size();
-  for (const WriteLane& lane : lanes_) waiting += lane.unsent.size();
+  const WriteLane& lane = lanes_[call.write.lane];
+  if (backlog_.writes == 0 || lane.first() != &call) return backoff;
+  const std::size_t waiting = std::max(lane.unsent.size(), backlog_.writes);
   return backoff / static_cast<int>(std::min(waiting, kMaxRetrySpeedup));
 }
 
 void WriteOrder::RemoveWrite(Call& call) {
-  const WriteTurn turn = call.write.turn;
-  if (turn == WriteTurn::kTaken) {
-    LaneOf(call).OnEnded(call);
-    WakeHeldFirst(LaneOf(call));
-  } else if (turn == WriteTurn::kParked) {
-    parked_.erase(call.serial);
-    call.write.ended_parked = true;
-  } else if (IsInLane(call)) {
+  WriteProgress& write = call.write;
+  if (write.turn == WriteTurn::kTaken) {
+    lanes_[write.lane].OnEnded(call);
+    WakeHeldFirst(lanes_[write.lane]);
+  } else if (write.turn == WriteTurn::kQueued || write.turn == WriteTurn::kHeld) {
     Dequeue(call, Clock::now());
   }
-  call.write.turn = WriteTurn::kNone;
-  if (!index_.empty() && call.hold() == nullptr) {
-    if (WriteIndex::Entry* const entry = index_.Find(call.serial)) {
-      WakeWaiters(*entry, Clock::now());
-      index_.Erase(call.serial);
-    }
-  }
-  if (!recovery_) return;
-  if ((turn == WriteTurn::kHeld || turn == WriteTurn::kParked) && recovery_->obstacle) {
-    call.route.refusal = std::make_unique<Error>(*recovery_->obstacle);
-  }
-  if (call.write.retrying) {
-    --recovery_->retrying;
-    if (turn == WriteTurn::kTaken) recovery_->obstacle.reset();
-  }
-  EndRecoveryIfDone();
-}
-
-void WriteOrder::EndRecoveryIfDone() {
-  const auto has_unsent = [](const WriteLane& lane) { return !lane.unsent.empty(); };
-  if (recovery_->retrying > 0 || !parked_.empty() || std::ranges::any_of(lanes_, has_unsent))
-    return;
-  recovery_.reset();
-  for (WriteLane& lane : lanes_) lane.Open();
+  if (write.delayed) RemoveFromBacklog(call);
+  write.ended_parked = std::exchange(write.turn, WriteTurn::kNone) == WriteTurn::kParked;
+  if (index_.empty()) return;
+  WriteIndex::Entry* const entry = index_.Find(call.serial);
+  QUORATE_CLIENT_ASSERT(entry != nullptr, "the index has all writes or none");
+  entry->call = nullptr;
+  if (!entry->is_hold) RemoveFromIndex(call.serial);
 }
 
 void WriteOrder::EndHold(std::uint64_t serial) {
-  WriteIndex::Entry* const hold = index_.Find(serial);
-  if (hold == nullptr) return;
-  WakeWaiters(*hold, Clock::now());
-  index_.Erase(serial);
+  if (holds_.erase(serial) == 0) return;
+  index_.Find(serial)->is_hold = false;
+  RemoveFromIndex(serial);
 }
 
-void WriteOrder::EndAllHolds() {
-  for (const std::uint64_t serial : index_.Holds()) EndHold(serial);
+void WriteOrder::AddToBacklog(Call& call) {
+  if (!std::exchange(call.write.delayed, true)) ++backlog_.writes;
 }
 
-// The lanes of kinds.
-
-// The main lane takes the kinds for which no other is left.
-std::uint8_t WriteOrder::ChooseLane(const Call& call) {
-  if (split() == Split::kNone) return 0;
-  const WriteIndex::Entry* const entry = index_.Find(call.serial);
-  QUORATE_CLIENT_ASSERT(entry != nullptr, "each write has an entry while the lanes are split");
-  if (split() == Split::kPassingFreeze && !entry->scope.passes_freeze) return 0;
-  const Kind kind(call.operation.name, call.write.session.get(), entry->scope.stores,
-                  MagnitudeOf(call.counted_bytes >> 10),
-                  MagnitudeOf(static_cast<std::uint64_t>(call.timeout.count())));
-  std::uint8_t spare = 0;
-  for (std::uint8_t lane = kLanes - 1; lane > 0; --lane) {
-    if (recovery_->kinds[lane] == kind) return lane;
-    if (lanes_[lane].idle()) spare = lane;
+void WriteOrder::RemoveFromBacklog(Call& call) {
+  if (backlog_.obstacle && WaitsForOtherWrites(call)) {
+    call.route.refusal = std::make_unique<Error>(*backlog_.obstacle);
   }
-  if (spare == 0) return 0;
-  recovery_->kinds[spare] = kind;
-  lanes_[spare].Narrow();
-  return spare;
+  const bool retry_has_ended =
+      call.write.turn == WriteTurn::kTaken && call.route.refusal != nullptr;
+  if (retry_has_ended) backlog_.obstacle.reset();
+  if (--backlog_.writes > 0) return;
+  backlog_ = Backlog();
+  lanes_.front().Open();
 }
 
-void WriteOrder::SplitLanes(Split which, TimePoint now) {
-  if (split() >= which) return;
-  IndexAll();
-  recovery_->split = which;
-  for (const auto& [serial, call] : std::exchange(lanes_.front().unsent, {})) {
-    call->write.lane = ChooseLane(*call);
-    LaneOf(*call).unsent.emplace(serial, call);
-  }
-  for (const WriteLane& lane : lanes_) {
-    Call* const first = lane.unsent.empty() ? nullptr : lane.unsent.begin()->second;
-    if (first != nullptr && first->write.turn == WriteTurn::kHeld) scheduler_.WakeAt(*first, now);
-  }
-}
-
-void WriteOrder::IndexAll() {
-  const auto is_ordered_here = [this](const Call& call) {
-    return call.write.turn != WriteTurn::kNone && call.node == node_;
+void WriteOrder::WakeAll(TimePoint now) {
+  const auto waits_here = [this](const Call& call) {
+    return WaitsForOtherWrites(call) && call.node == node_;
   };
-  for (Call* call : scheduler_.Select(is_ordered_here)) index_.Add(*call);
+  scheduler_.WakeInOrder(scheduler_.Select(waits_here), now);
 }
 
-bool WriteOrder::UsesOnlyMainLane() const {
-  return split() == Split::kNone && std::all_of(lanes_.begin() + 1, lanes_.end(),
-                                                [](const auto& lane) { return lane.idle(); });
-}
+// The first rule: the queue of a lane.
 
-// Waiting and waking.
-
-void WriteOrder::Enqueue(Call& call, std::uint8_t lane) {
+void WriteOrder::Enqueue(Call& call) {
   QUORATE_CLIENT_ASSERT(!call.in_flight(), "an unsent write has no attempt");
-  call.write.lane = lane;
+  call.write.lane = ChooseLane(call);
   call.write.turn = WriteTurn::kQueued;
-  lanes_[lane].unsent.emplace(call.serial, &call);
+  lanes_[call.write.lane].unsent.emplace(call.serial, &call);
 }
 
 void WriteOrder::Dequeue(Call& call, TimePoint now) {
-  WriteLane::Queue& unsent = LaneOf(call).unsent;
-  const bool was_first = unsent.begin()->second == &call;
-  unsent.erase(call.serial);
-  if (was_first && !unsent.empty()) scheduler_.WakeAt(*unsent.begin()->second, now);
+  WriteLane& lane = lanes_[call.write.lane];
+  const bool was_first = lane.first() == &call;
+  lane.unsent.erase(call.serial);
+  if (was_first && !lane.unsent.empty()) scheduler_.WakeAt(*lane.first(), now);
 }
 
 // Returns false if that time has come.
@@ -295,44 +192,108 @@ bool WriteOrder::HoldUntil(Call& call, TimePoint until, TimePoint now) {
   if (until <= now) return false;
   QUORATE_CLIENT_SITUATION("client-write-held");
   call.write.turn = WriteTurn::kHeld;
+  AddToBacklog(call);
   scheduler_.WakeAt(call, until);
   return true;
 }
 
-void WriteOrder::Park(Call& call, WriteIndex::Entry& earlier) {
-  QUORATE_CLIENT_SITUATION("client-write-parked");
-  call.write.turn = WriteTurn::kParked;
-  parked_.emplace(call.serial, &call);
-  earlier.waiters.push_back(call.serial);
-  scheduler_.WakeAt(call, TimePoint::max());
-}
-
-void WriteOrder::WakeWaiters(WriteIndex::Entry& entry, TimePoint now) {
-  std::vector<Call*> calls;
-  for (const std::uint64_t serial : std::exchange(entry.waiters, {})) {
-    if (const auto found = parked_.find(serial); found != parked_.end()) {
-      calls.push_back(found->second);
-    }
-  }
-  std::ranges::sort(calls, {}, &Call::serial);
-  scheduler_.WakeInOrder(calls, now);
-}
-
 // After a reply, which may also have shown the leader, so that a handshake is no longer needed.
 void WriteOrder::WakeHeldFirst(const WriteLane& lane) {
-  if (lane.unsent.empty()) return;
-  Call& first = *lane.unsent.begin()->second;
-  if (first.write.turn == WriteTurn::kHeld || first.connecting()) {
-    scheduler_.WakeAt(first, Clock::now());
+  Call* const first = lane.first();
+  if (first != nullptr && (first->write.turn == WriteTurn::kHeld || first->connecting())) {
+    scheduler_.WakeAt(*first, Clock::now());
   }
 }
 
-void WriteOrder::WakeAll(TimePoint now) {
-  const auto is_held_here = [this](const Call& call) {
-    const WriteTurn turn = call.write.turn;
-    return (turn == WriteTurn::kHeld || turn == WriteTurn::kParked) && call.node == node_;
+// The second rule: a lane for each kind.
+
+void WriteOrder::SplitLanes(Split which) {
+  if (backlog_.split >= which) return;
+  backlog_.split = which;
+  StartIndex();
+  for (const auto& [serial, call] : std::exchange(lanes_.front().unsent, {})) {
+    call->write.lane = ChooseLane(*call);
+    lanes_[call->write.lane].unsent.emplace(serial, call);
+  }
+  for (const WriteLane& lane : lanes_) WakeHeldFirst(lane);
+}
+
+// A write follows an earlier one of its keys, so that they are still pipelined. The first lane also
+// takes the kinds for which no other is left.
+std::uint8_t WriteOrder::ChooseLane(const Call& call) {
+  if (backlog_.split == Split::kNone) return 0;
+  const WriteScope& scope = index_.Find(call.serial)->scope;
+  if (backlog_.split == Split::kPassingFreeze && !scope.passes_freeze) return 0;
+  const auto is_write = [](const WriteIndex::Entry& entry) { return !entry.is_hold; };
+  if (const WriteIndex::Entry* const earlier = index_.FindEarlier(call.serial, is_write)) {
+    return earlier->call->write.lane;
+  }
+  std::uint8_t spare = 0;
+  for (std::size_t lane = 0; lane < kLanes; ++lane) {
+    if (backlog_.kinds[lane] == scope.kind) return static_cast<std::uint8_t>(lane);
+    if (spare == 0 && lanes_[lane].idle()) spare = static_cast<std::uint8_t>(lane);
+  }
+  if (spare == 0) return 0;
+  backlog_.kinds[spare] = scope.kind;
+  lanes_[spare].Narrow(/*probing=*/false);
+  return spare;
+}
+
+// The third rule: parking.
+
+// Returns false if no earlier write blocks the call. The call needs half of its time for itself, so
+// the earlier write then becomes urgent, and passes that on to any that it waits for.
+bool WriteOrder::ParkBehind(Call& call, const WriteIndex::Predicate& blocks, TimePoint now) {
+  WriteIndex::Entry* const earlier = index_.FindEarlier(call.serial, blocks);
+  if (earlier == nullptr) return false;
+  QUORATE_CLIENT_SITUATION("client-write-parked");
+  earlier->waiters.insert(call.serial);
+  call.write.turn = WriteTurn::kParked;
+  AddToBacklog(call);
+  const TimePoint halfway = call.times.started + (call.times.deadline - call.times.started) / 2;
+  const bool urgent = call.write.urgent || now >= halfway;
+  scheduler_.WakeAt(call, urgent ? TimePoint::max() : halfway);
+  if (urgent && !earlier->is_hold && !std::exchange(earlier->call->write.urgent, true)) {
+    scheduler_.WakeAt(*earlier->call, now);
+  }
+  return true;
+}
+
+// After that write was admitted, was sent or has ended. One step releases nothing.
+void WriteOrder::WakeWaiters(std::uint64_t serial) {
+  WriteIndex::Entry* const entry = index_.Find(serial);
+  if (entry == nullptr || entry->is_hold || entry->waiters.empty()) return;
+  std::vector<Call*> calls;
+  for (const std::uint64_t waiter : std::exchange(entry->waiters, {})) {
+    const WriteIndex::Entry* const later = index_.Find(waiter);
+    Call* const call = later != nullptr ? later->call : nullptr;
+    if (call != nullptr && call->write.turn == WriteTurn::kParked) calls.push_back(call);
+  }
+  scheduler_.WakeInOrder(calls, Clock::now());
+}
+
+void WriteOrder::StartIndex() {
+  if (!index_.empty()) return;
+  const auto is_ordered_here = [this](const Call& call) {
+    return call.write.turn != WriteTurn::kNone && call.node == node_;
   };
-  scheduler_.WakeInOrder(scheduler_.Select(is_held_here), now);
+  for (Call* call : scheduler_.Select(is_ordered_here)) AddToIndex(*call);
+}
+
+void WriteOrder::AddToIndex(Call& call) {
+  WriteIndex::Entry* entry = index_.Find(call.serial);
+  if (entry == nullptr) entry = &index_.Add(call.serial, ScopeOf(call));
+  entry->call = &call;
+  entry->is_hold = call.hold() != nullptr;
+}
+
+// The index ends once all remaining writes are in the shared lane's run.
+void WriteOrder::RemoveFromIndex(std::uint64_t serial) {
+  WakeWaiters(serial);
+  index_.Erase(serial);
+  if (backlog_.writes == 0 && holds_.empty() && index_.size() == lanes_.front().unanswered()) {
+    index_ = WriteIndex();
+  }
 }
 
 }  // namespace quorate::internal

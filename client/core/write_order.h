@@ -1,14 +1,10 @@
-// Makes a client's writes of one key take effect in the order of their submission.
+// Keeps a client's writes in order, also when they have to be sent again.
 //
-// One rule ensures that: a write is sent only if each earlier write with an overlapping scope has
-// ended, or is on its way in the same run. A node executes a run in order, and stops it at the
-// first write that needs another attempt. A write that the rule holds back is parked.
-//
-// All writes normally share the main lane. Its queue keeps the rule, and the order of all other
-// writes, without a look at any key. The index of scopes is needed only while some write is outside
-// that lane: left unanswered, queued in an ordered session, deleting in steps, or in another lane.
-// Each kind of write gets a lane of its own while the leader keeps rejecting writes, because it may
-// accept the other kinds, and they may even be the remedy.
+// 1. Writes leave a lane in their order, as a run that the node stops at its first rejection.
+// 2. All writes share one lane, but while the leader keeps rejecting them, each WriteKind has its
+//    own, because the leader may accept the others.
+// 3. A write is parked while an earlier one with an overlapping scope is unfinished, unless it
+//    would follow that one in the same run.
 #pragma once
 
 #include <array>
@@ -16,10 +12,10 @@
 #include <cstddef>
 #include <cstdint>
 #include <optional>
-#include <string_view>
-#include <tuple>
+#include <set>
 
 #include "client/call/call.h"
+#include "client/call/write_scope.h"
 #include "client/core/call_scheduler.h"
 #include "client/core/write_index.h"
 #include "client/core/write_lane.h"
@@ -38,8 +34,6 @@ class WriteOrder {
   // Returns false while the write must wait for a RangeHold. It must not have a place in its
   // session before then, because the steps may need that session too.
   bool Admit(Call& call, TimePoint now);
-  // The call waits for the earlier writes of its ordered session.
-  void OnQueuedInSession(Call& call);
   // Returns whether the call may be sent to `node` now, with WriteProgress::frame_flags.
   bool TakeTurn(Call& call, const Node& node, TimePoint now) {
     return call.write.turn == WriteTurn::kNone || TakeOrAwaitTurn(call, node, now);
@@ -55,9 +49,13 @@ class WriteOrder {
     if (call.write.turn != WriteTurn::kNone) RemoveWrite(call);
   }
 
+  // A write has begun to wait for the earlier ones of its ordered session.
+  void OnQueuedInSession() { StartIndex(); }
   // Ignores a RangeHold of another order.
   void EndHold(std::uint64_t serial);
-  void EndAllHolds();
+  void EndAllHolds() {
+    while (!holds_.empty()) EndHold(*holds_.begin());
+  }
   // Lets each held write find out by itself that no node is reachable.
   void WakeAll(TimePoint now);
 
@@ -65,52 +63,46 @@ class WriteOrder {
   // The orders of pinned and other writes can share a connection, so each has half of its streams.
   static constexpr std::size_t kLanes = wire::kMaxWriteStream / 2;
 
-  // Which writes leave the main lane.
+  // Which kinds have their own lanes. A freeze rejects nearly all, and they keep their order.
   enum class Split : std::uint8_t { kNone, kPassingFreeze, kAll };
-  // A node tends to reject all writes of one kind or none: the operation, the session, whether they
-  // store values, and the magnitude of their size. That of their timeout tells bulk work apart.
-  using Kind = std::tuple<std::string_view, const SessionState*, bool, int, int>;
 
-  // It lasts until each write that has failed has ended, and no write waits for another.
-  struct Recovery {
-    std::size_t retrying = 0;
-    std::optional<TimePoint> overloaded_since{};
+  // It is reset when the last WriteProgress::delayed write ends.
+  struct Backlog {
+    std::size_t writes = 0;
+    TimePoint split_at = TimePoint::max();  // if the current overload lasts
     Split split = Split::kNone;
-    std::array<Kind, kLanes> kinds{};  // of each lane but the main one
-    std::optional<Error> obstacle{};   // the latest refusal, if it needs an operator
+    std::array<WriteKind, kLanes> kinds{};  // of the lanes
+    std::optional<Error> obstacle{};        // the latest refusal, if it needs an operator
   };
-
-  Split split() const { return recovery_ ? recovery_->split : Split::kNone; }
-  WriteLane& LaneOf(const Call& call) { return lanes_[call.write.lane]; }
 
   bool TakeOrAwaitTurn(Call& call, const Node& node, TimePoint now);
   bool AwaitTurn(Call& call, const Node& node, TimePoint now);
-  bool AwaitEarlierWrites(Call& call, TimePoint now);
-  WriteIndex::Entry* FindEarlierOutside(const Call& call, std::uint8_t lane);
-  void Take(Call& call, const Node& node);
   void RemoveWrite(Call& call);
-  void EndRecoveryIfDone();
+  void AddToBacklog(Call& call);
+  void RemoveFromBacklog(Call& call);
 
-  std::uint8_t ChooseLane(const Call& call);
-  void SplitLanes(Split which, TimePoint now);
-  void IndexAll();
-  bool UsesOnlyMainLane() const;
-
-  void Enqueue(Call& call, std::uint8_t lane);
+  void Enqueue(Call& call);
   void Dequeue(Call& call, TimePoint now);
   bool HoldUntil(Call& call, TimePoint until, TimePoint now);
-  void Park(Call& call, WriteIndex::Entry& earlier);
-  void WakeWaiters(WriteIndex::Entry& entry, TimePoint now);
   void WakeHeldFirst(const WriteLane& lane);
+
+  void SplitLanes(Split which);
+  std::uint8_t ChooseLane(const Call& call);
+
+  bool ParkBehind(Call& call, const WriteIndex::Predicate& blocks, TimePoint now);
+  void WakeWaiters(std::uint64_t serial);
+  void StartIndex();
+  void AddToIndex(Call& call);
+  void RemoveFromIndex(std::uint64_t serial);
 
   CallScheduler& scheduler_;
   const std::uint64_t node_;               // as in Call
-  std::array<WriteLane, kLanes> lanes_{};  // The main lane comes first.
-  WriteLane::Queue parked_;
-  // A write without an entry is in the main lane's queue or run, and overlaps no earlier write
-  // outside them. There is no such write while another lane is in use.
+  std::array<WriteLane, kLanes> lanes_{};  // The shared lane comes first.
+  Backlog backlog_;
+  // It has all writes or none. The shared lane keeps the third rule without a look at any key, so
+  // the index starts only when some write is outside that lane's queue and run.
   WriteIndex index_;
-  std::optional<Recovery> recovery_;
+  std::set<std::uint64_t> holds_;  // RangeHold::serial
 };
 
 }  // namespace quorate::internal
