@@ -88,8 +88,9 @@ NextAttempt AttemptPlanner::Plan(Call& call, TimePoint now) {
     const auto interval = call.is_watch() ? call.watch().grace() : kMinSilence;
     return {.check_at = std::min(race_check, now + interval)};
   }
-  if (!GiveUpNode(call, now)) return {.check_at = race_check};
-  return {.action = NextAttempt::Action::kLeave};
+  if (GiveUpNode(call, now)) return {.action = NextAttempt::Action::kLeave};
+  if (call.write.urgent) return {.action = NextAttempt::Action::kFail};
+  return {.check_at = race_check};
 }
 
 TimePoint AttemptPlanner::OverdueAt(const Call& call, TimePoint now) const {
@@ -97,8 +98,10 @@ TimePoint AttemptPlanner::OverdueAt(const Call& call, TimePoint now) const {
     return IsDetourNeedless(call, nodes_, now) ? now : HandshakeOverdueAt(call);
   if (call.is_watch()) return WatchOverdueAt(call);
   if (call.continues_scan()) return PageOverdueAt(call);
-  if (call.pinned() || !RetryPolicy::IsSafeToResend(FactsOf(call, now))) return kNever;
+  if (call.pinned()) return kNever;
   const TimePoint sent = call.attempt().sent_at;
+  if (call.write.urgent) return sent + kMinSilence;
+  if (!RetryPolicy::IsSafeToResend(FactsOf(call, now))) return kNever;
   const auto silence = RetryPolicy::SilenceTimeout(FactsOf(call, sent), nodes_.nodes().size());
   if (!silence) return kNever;
   const Node& node = *call.attempt().node;

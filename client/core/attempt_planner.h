@@ -2,7 +2,8 @@
 //
 // A read that may race adds an attempt as soon as its node is unusually slow. Apart from that, all
 // calls follow one rule: a call leaves its node once the answer is overdue, unless the node shows
-// that it may still answer. A write that is not safe to repeat is never overdue.
+// that it may still answer. A write that is not safe to repeat is overdue only once it is
+// WriteProgress::urgent, and then fails instead.
 #pragma once
 
 #include <algorithm>
@@ -22,6 +23,7 @@ struct NextAttempt {
     kWait,   // plan again at `check_at`
     kAdd,    // also ask `node`
     kLeave,  // stop waiting for RouteProgress::last_node, and choose a node again
+    kFail,   // stop waiting for it, and report an unknown outcome
   };
 
   Action action = Action::kWait;

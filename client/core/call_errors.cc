@@ -65,6 +65,14 @@ Error WriteLostError(const Node& node, const Breakage& breakage) {
                        "an idempotency key or a condition makes a retry safe");
 }
 
+Error WriteGivenUpError(const Node& node) {
+  return MakeError(ErrorCode::kDeadline, ErrorClass::kUnknown,
+                   Name(node) +
+                       " has not answered and no longer leads, and this client's next write of the "
+                       "key could wait no longer: the write may have been applied, or may still "
+                       "be. A session or an idempotency key lets it move to the new leader");
+}
+
 Error SlaStepTimeoutError(const Call& call) {
   if (call.route.refusal) return *call.route.refusal;
   return MakeError(ErrorCode::kDeadline, ErrorClass::kNotExecuted,

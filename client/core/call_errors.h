@@ -27,6 +27,10 @@ Error CursorLostError(std::string cause);
 // The connection broke after a write was sent that must not be repeated.
 Error WriteLostError(const Node& node, const Breakage& breakage);
 
+// Such a write is unanswered at a former leader, and a later write of its keys must not wait
+// longer.
+Error WriteGivenUpError(const Node& node);
+
 // The time of an SLA step has passed, and the read falls back to the next step.
 Error SlaStepTimeoutError(const Call& call);
 

@@ -196,6 +196,43 @@ TEST_F(Runs, AnUnansweredWriteHoldsBackOnlyItsKey) {
   EXPECT_FALSE(unanswered.get());
 }
 
+// The last write has the least time, and waits for the first ones only through another write.
+TEST_F(Runs, AWriteAtAFrozenLeaderEndsInTimeForTheNextOneOfItsKey) {
+  const FakeNode frozen({.id = 2,
+                         .leader = testing::MakeHint(2, ""),
+                         .members = {testing::MakeHint(1, node_.address())},
+                         .confirmation_us = 1},
+                        testing::Silence);
+  Client client(At({frozen.address()}).Timeout(60s));
+  auto first = client.AsyncPut("a", "1", use_future);
+  auto second = client.AsyncPut("a", "2", use_future);
+  auto other_key = client.AsyncPut("c", "1", use_future);
+  ASSERT_TRUE(client.Put("b", "1", {.timeout = 6s, .idempotency_key = "finds the leader"}));
+  auto patient = client.AsyncPut("a", "3", use_future);
+  ASSERT_TRUE(client.Put("a", "4", {.timeout = 6s}));
+  EXPECT_TRUE(patient.get());
+  EXPECT_TRUE(first.get().error().maybe_applied());
+  EXPECT_TRUE(second.get().error().maybe_applied());
+  EXPECT_EQ(other_key.wait_for(0s), std::future_status::timeout);
+  EXPECT_EQ(Executed(), (Log{"b=1", "a=3", "a=4"}));
+}
+
+TEST_F(Runs, ALateVerdictOfAFormerLeaderFailsNoWrite) {
+  const FakeNode deposed({.id = 2, .leader = testing::MakeHint(2, "")},
+                         [this](FakeSession& session, const FakeRequest& request) {
+                           const bool is_late = request.command().put().value() == "old";
+                           session.After(is_late ? 800ms : 0ms, [=, this](FakeSession& later) {
+                             later.Refuse(request, wire::NOT_LEADER,
+                                          testing::MakeHint(1, node_.address()));
+                           });
+                         });
+  Client client(At({deposed.address()}).Timeout(60s));
+  auto earlier = client.AsyncPut("a", "old", use_future);
+  EXPECT_TRUE(client.Put("a", "new"));
+  EXPECT_TRUE(earlier.get());
+  EXPECT_EQ(Executed(), (Log{"a=old", "a=new"}));
+}
+
 TEST_F(Runs, KeepAlivesAndGatewaysJoinNoRun) {
   Judge([](const FakeRequest& request) {
     EXPECT_EQ(request.flags, 0);
