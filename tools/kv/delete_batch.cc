@@ -55,6 +55,9 @@ DeletedBatch DeleteAndReturnBatch(Client& client, const Range& range, std::uint3
 DeletedBatch DeleteAndReturnAll(Client& client, const Range& range, const WriteOptions& options) {
   if (!options.idempotency_key.empty()) return DeleteBefore(client, range, "", options);
   constexpr std::uint32_t kPageItems = 10'000;
+  // A reply needs less overhead than is counted here, so the node decides for up to 1,000 records.
+  constexpr std::size_t kMaxCountedBytes =
+      input_limits::kMaxRangeResultBytes + 1'000 * input_limits::kResultBytesPerRecord;
   std::vector<Item> items;
   std::size_t bytes = 0;
   Range rest = range;
@@ -65,7 +68,7 @@ DeletedBatch DeleteAndReturnAll(Client& client, const Range& range, const WriteO
     for (const Item& item : page->items) {
       bytes += item.key.size() + item.value.size() + input_limits::kResultBytesPerRecord;
     }
-    if (bytes > input_limits::kMaxRangeResultBytes) {
+    if (bytes > kMaxCountedBytes) {
       return {.reply = tl::make_unexpected(internal::MakeError(
                   ErrorCode::kTooLarge, ErrorClass::kFinal, "the records exceed one reply", bytes,
                   input_limits::kMaxRangeResultBytes))};

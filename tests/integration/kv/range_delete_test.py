@@ -69,6 +69,13 @@ class RangeDeletes(RangeDeleteTest):
     def test_a_range_beyond_the_limit_stays(self):
         self.check_the_limit()
 
+    def test_returned_records_may_fill_a_reply(self):
+        self.fill("f/", 490, b"v" * 4000)
+        self.assertIn("add --step 1000", self.error_of(USAGE, *PATIENT, "del", "--prefix", "f/", "--return-previous"))
+        self.expect(OK, *PATIENT, "del", "--prefix", "f/00048")
+        reply = self.delete("f/", "--return-previous")
+        self.assertEqual((len(reply["previous_items"]), reply["steps"]), (480, 1))
+
     def test_steps_are_counted(self):
         self.fill("b/", 5)
         self.assertEqual(self.delete("b/", "--step", "2")["steps"], 3)
