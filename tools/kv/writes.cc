@@ -302,7 +302,7 @@ Command AddDelete(Syntax app) {
       "lines (--json: previous_items). If stdout fails or a step's outcome is unknown, its records\n"
       "are printed on stderr. With both --return-previous and --idempotency-key, the range is one\n"
       "step, whatever --step says.\n"
-      "To delete every key, use --prefix '' --yes.\n"
+      "To delete every key, use --prefix '' --yes --step 1000.\n"
       "Exit codes: 0 deleted, 3 no key found.\n"
       "Examples:\n"
       "  quorate del colour\n"

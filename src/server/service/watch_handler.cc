@@ -40,7 +40,7 @@ constexpr raft::Duration kMaxQueueDelay = std::chrono::seconds(1);
 constexpr std::size_t kSmallWatchPageBytes = 64 << 10;
 // The Lookup::DiskCost() of a page from history rows.
 constexpr std::size_t kHistoryPageCost = 64;
-// The allowance for the changes of one entry. Expiry and native range deletes stay within it.
+// The allowance for the changes of one entry. Expiry and the steps of a delete stay within it.
 constexpr std::size_t kAllowedEntryChanges = storage::kMaxStepKeys;
 
 static_assert(storage::EncodedPage::kHeadroom >= ReplyBody::kHeadroom);
