@@ -181,7 +181,10 @@ void TxnAttempt::ResolveIncrements(const Range& range) {
 }
 
 void TxnAttempt::ReadAndIncrement(const std::string& key, std::int64_t by) {
-  const Result<Items> items = Get({key});
+  // Get() would also read the stored key for the expiry that a put keeps.
+  const auto put = puts_.find(key);
+  const Result<Items> items =
+      put != puts_.end() ? Items{ItemOfPut(put->second, nullptr, /*keys_only=*/false)} : Get({key});
   if (!items) return;
   const std::optional<std::int64_t> number =
       items->empty() ? 0 : wire::ParseStoredNumber(items->front().value);

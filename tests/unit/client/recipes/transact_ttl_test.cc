@@ -144,6 +144,18 @@ TEST_F(UsedTtls, AWriteThatKeepsTheTtlShowsIt) {
   EXPECT_TRUE(Conflicts(put, "b"));
 }
 
+TEST_F(UsedTtls, AnIncrementOfAPutThatKeepsTheTtlReadsNothing) {
+  bool first = true;
+  const auto done = client.Transact([&](Txn& txn) {
+    txn.Put("a", "10", {.keep_expiry = true});
+    txn.Increment("a", 1);
+    if (std::exchange(first, false)) client.Increment("a", 1).value();
+  });
+  EXPECT_EQ(done.value().attempts, 1);
+  EXPECT_EQ(client.Get("a").value().value, "11");
+  EXPECT_TRUE(client.Get("a").value().ttl);
+}
+
 TEST_F(UsedTtls, ATransactionWithoutWritesSeesOneState) {
   std::vector<bool> seen;
   const auto done = client.Transact([&](Txn& txn) {
