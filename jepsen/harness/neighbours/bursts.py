@@ -187,7 +187,7 @@ class Burst:
     def _large_read(self) -> list[Request]:
         """What one connection sends to be owed a large reply."""
         if self.port == "native":
-            return [native.read("get", key) for key in self.stock.big_keys(own.BIG_KEYS)]
+            return [native.read("get", key, freshness={}) for key in self.stock.big_keys(own.BIG_KEYS)]
         if self.port == "http":
             return [http("GET /v1/keys", f"/v1/keys?prefix={BIG}")]
         methods = ("Range", "RangeStream") if self.port == "etcd" else ("Range",)

@@ -66,7 +66,7 @@ class ReplacedMembers(ClusterTest):
         with contextlib.closing(wire.Connection(self.cluster[3].address)) as without_notices:
             self.replace(2, 4)
             # Connection.get() would skip other frames, so this looks at the first one.
-            without_notices.socket.sendall(wire.frame(wire.GET, 7, b"", b"job"))
+            without_notices.socket.sendall(wire.frame(wire.GET, 7, wire.encode((2, wire.EVENTUAL.encode())), b"job"))
             self.assertEqual(wire.FRAME.unpack(without_notices.socket.recv(wire.FRAME.size))[4], 7)
         self.replace(3, 5)
         self.replace(1, 6)
