@@ -6,7 +6,7 @@ add_library(quorate_testing STATIC
   faults/explanation.cc faults/facts.cc faults/notation.cc faults/read_hints.cc faults/watch_hints.cc faults/write_hints.cc
   relay/json_view.cc relay/native_text.cc relay/rest_text.cc
   relay/http_relay.cc relay/native_calls.cc relay/native_relay.cc relay/peer_link.cc relay/relay.cc relay/rest_calls.cc
-  relay/socket.cc relay/stream_edits.cc)
+  relay/native_runs.cc relay/socket.cc relay/stream_edits.cc)
 add_library(quorate::testing ALIAS quorate_testing)
 target_include_directories(quorate_testing PRIVATE ${QUORATE_SOURCES})
 target_link_libraries(quorate_testing PUBLIC quorate_client PRIVATE quorate_proto)

@@ -36,7 +36,8 @@ struct ActiveCall {
 
   bool Has(FaultKind kind) const { return fault && fault->kind == kind; }
   bool NeverReachesTheClient() const { return breaks_at_once; }
-  bool IsHeld() const { return wait != nullptr || mishap.delay.count() > 0; }
+  bool IsSlow() const { return mishap.delay.count() > 0; }
+  bool IsHeld() const { return wait != nullptr || IsSlow(); }
   bool IsReplyHeld() const { return mishap.reply_delay.count() > 0; }
   bool IsReplyCut() const { return mishap.cuts_reply; }
   ImitatedError error() const { return mishap.error; }

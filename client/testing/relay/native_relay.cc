@@ -6,6 +6,7 @@
 #include <future>
 #include <list>
 #include <map>
+#include <memory>
 #include <set>
 #include <utility>
 
@@ -13,6 +14,7 @@
 #include "client/proto/freshness.h"
 #include "client/testing/faults/notation.h"
 #include "client/testing/relay/native_calls.h"
+#include "client/testing/relay/native_runs.h"
 #include "client/testing/relay/native_text.h"
 
 namespace quorate::testing::internal {
@@ -64,8 +66,8 @@ std::string ErrorFrame(const Frame& request, const wire::Error& error) {
   return bytes;
 }
 
-wire::Error ErrorOfDropped(const ActiveCall& call) {
-  const bool is_rejected = call.error() == ImitatedError::kNoLeader;
+wire::Error ErrorOfDropped(ImitatedError imitated) {
+  const bool is_rejected = imitated == ImitatedError::kNoLeader;
   wire::Error error;
   error.set_code(is_rejected ? wire::NO_LEADER : wire::DEADLINE);
   error.set_message(is_rejected ? "no leader is known" : "the read was not answered in time");
@@ -114,6 +116,7 @@ class NativeConnection {
     WriteCall write{};  // a watch uses only its text
     bool is_weak = false;
     std::optional<PastState> state{};
+    std::shared_ptr<void> delay{};  // see NativeRuns::Delay()
   };
 
   void Track(std::uint64_t id, Pending pending) {
@@ -149,8 +152,9 @@ class NativeConnection {
         [this,
          head = Frame{.type = frame.type, .request_id = frame.request_id, .header = {}, .body = {}},
          copy = std::string(bytes), request = std::move(pending)]() mutable {
+          const std::shared_ptr<void> delay = std::move(request.delay);
           if (!injector_.AwaitDelivery(request.call))
-            return Pass(ErrorFrame(head, ErrorOfDropped(request.call)));
+            return Pass(ErrorFrame(head, ErrorOfDropped(request.call.error())));
           if (head.type == FrameType::kWrite) CountOpenWrites(1);
           Track(head.request_id, std::move(request));
           return node_.Send(copy);
@@ -202,7 +206,14 @@ class NativeConnection {
     pending.write.timeout =
         std::chrono::milliseconds(Decode<wire::RequestHeader>(frame.header).deadline_ms());
     pending.write.source_port = link_.client().PeerPort();
+    const RequestFacts& facts = pending.write.text.facts;
+    if (!runs_.Admit(frame.flags, facts)) {
+      return Pass(ErrorFrame(frame, ErrorOfDropped(ImitatedError::kNoLeader)));
+    }
     pending.call = injector_.BeginWrite(pending.write);
+    if (pending.call.error() == ImitatedError::kNoLeader) runs_.Stop(frame.flags);
+    // A pause stands for a thread that has not made its call yet, so other writes pass it.
+    if (pending.call.IsSlow()) pending.delay = runs_.Delay(frame.flags, facts);
     return Forward(frame, bytes, std::move(pending));
   }
 
@@ -343,7 +354,8 @@ class NativeConnection {
   Socket& node_;
   Injector& injector_;
   const int endpoint_;
-  std::string client_;             // only the thread of the requests uses these two
+  std::string client_;  // only the thread of the requests uses these three
+  NativeRuns runs_;
   std::set<std::string> watched_;  // A trace omits the requests for their further pages.
   std::atomic<bool> client_has_left_ = false;
   std::mutex mutex_;

@@ -4,6 +4,7 @@
 //   relay.h          a port that serves each connection on a thread of its own
 //   peer_link.h      delays or holds the traffic between two nodes
 //   native_relay.h   passes native calls through the injector (native_calls.h describes them)
+//   native_runs.h    keeps the order of their writes
 //   http_relay.h     passes HTTP/1.1 requests to a handler
 //   stream_edits.h   cuts and ages the bodies of HTTP responses
 //   rest_calls.h     the handler for the HTTP API

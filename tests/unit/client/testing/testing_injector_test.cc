@@ -3,10 +3,13 @@
 
 #include <algorithm>
 #include <atomic>
+#include <boost/asio/use_future.hpp>
 #include <future>
 #include <thread>
 
+#include "client/proto/write_stream.h"
 #include "client/testing/network.h"
+#include "client/testing/relay/native_runs.h"
 #include "quorate/testing.h"
 
 namespace quorate::testing::internal::testing_injector_test {
@@ -65,6 +68,25 @@ TEST_F(TestingInjector, AHeldCallDoesNotHoldItsConnection) {
   EXPECT_TRUE(client.Get("lock").value().found);
   injector.Stop();
   EXPECT_TRUE(held.get());
+}
+
+TEST_F(TestingInjector, ASlowWriteIsNotPassedByTheNextOneOfItsKey) {
+  Aim(FaultKind::kSlow, {"put", "k"});
+  auto slow = client.AsyncPut("k", "old", {.timeout = 60s}, boost::asio::use_future);
+  ASSERT_TRUE(client.Put("k", "new", {.timeout = 60s}));
+  ASSERT_TRUE(slow.get());
+  EXPECT_EQ(injector.Record().Faults().size(), 1U);
+  EXPECT_EQ(client.Get("k", {.timeout = 60s}).value().value, "new");
+}
+
+TEST(TestingRuns, ARejectionStopsOnlyTheRestOfItsRun) {
+  NativeRuns runs;
+  runs.Stop(0);
+  runs.Stop(wire::FlagsOfWrite(1, true));
+  EXPECT_TRUE(runs.Admit(0, {}));
+  EXPECT_TRUE(runs.Admit(wire::FlagsOfWrite(2, false), {}));
+  EXPECT_FALSE(runs.Admit(wire::FlagsOfWrite(1, false), {}));
+  EXPECT_TRUE(runs.Admit(wire::FlagsOfWrite(1, true), {}));
 }
 
 TEST_F(TestingInjector, ALongLeaseIsReportedAndEndsOnlyByRevocation) {
