@@ -89,8 +89,10 @@ NextAttempt AttemptPlanner::Plan(Call& call, TimePoint now) {
     return {.check_at = std::min(race_check, now + interval)};
   }
   if (GiveUpNode(call, now)) return {.action = NextAttempt::Action::kLeave};
-  if (call.write.urgent) return {.action = NextAttempt::Action::kFail};
-  return {.check_at = race_check};
+  if (!call.write.urgent) return {.check_at = race_check};
+  // Giving the write up helps the next one only if another node can execute that.
+  if (!KnowsLeaderOrAsks(nodes_, now)) return {.check_at = now + kMinSilence};
+  return {.action = NextAttempt::Action::kFail};
 }
 
 TimePoint AttemptPlanner::OverdueAt(const Call& call, TimePoint now) const {

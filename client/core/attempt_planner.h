@@ -3,7 +3,7 @@
 // A read that may race adds an attempt as soon as its node is unusually slow. Apart from that, all
 // calls follow one rule: a call leaves its node once the answer is overdue, unless the node shows
 // that it may still answer. A write that is not safe to repeat is overdue only once it is
-// WriteProgress::urgent, and then fails instead.
+// WriteProgress::urgent, and then fails instead, once another node leads.
 #pragma once
 
 #include <algorithm>

@@ -27,6 +27,14 @@ bool ShouldStayWithLeader(const Call& call, NodeTable& nodes, ConnectionPool& po
   return connection.silent() || connection.reported_leader() == current.id;
 }
 
+bool KnowsLeaderOrAsks(const NodeTable& nodes, TimePoint now) {
+  if (nodes.leader() != nullptr) return true;
+  for (const auto& node : nodes.nodes()) {
+    if (node->ready()) node->connection->Ping(now);
+  }
+  return false;
+}
+
 bool ShouldWithholdFrom(const Node& node, const Call& call, const NodeTable& nodes, TimePoint now) {
   // A write of a few packets costs little more than a ping, and saves a round trip if it succeeds.
   constexpr std::size_t kMaxCheapBytes = 4 << 10;

@@ -18,4 +18,7 @@ bool ShouldStayWithLeader(const Call& call, NodeTable& nodes, ConnectionPool& po
 // Whether a large write should not go to the ready `node`, because that would only redirect it.
 bool ShouldWithholdFrom(const Node& node, const Call& call, const NodeTable& nodes, TimePoint now);
 
+// Returns whether a leader is known, and otherwise asks the connected nodes for it.
+bool KnowsLeaderOrAsks(const NodeTable& nodes, TimePoint now);
+
 }  // namespace quorate::internal

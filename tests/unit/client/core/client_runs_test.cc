@@ -217,6 +217,16 @@ TEST_F(Runs, AWriteAtAFrozenLeaderEndsInTimeForTheNextOneOfItsKey) {
   EXPECT_EQ(Executed(), (Log{"b=1", "a=3", "a=4"}));
 }
 
+TEST_F(Runs, NoWriteIsGivenUpWhileNoOtherNodeLeads) {
+  const FakeNode leaderless({.id = 2}, [](FakeSession& session, const FakeRequest& request) {
+    if (request.command().put().value() != "old") session.Refuse(request, wire::NO_LEADER);
+  });
+  Client client(At({leaderless.address()}).Timeout(60s));
+  auto earlier = client.AsyncPut("a", "old", use_future);
+  EXPECT_FALSE(client.Put("a", "new", {.timeout = 1s}));
+  EXPECT_EQ(earlier.wait_for(0s), std::future_status::timeout);
+}
+
 TEST_F(Runs, ALateVerdictOfAFormerLeaderFailsNoWrite) {
   const FakeNode deposed({.id = 2, .leader = testing::MakeHint(2, "")},
                          [this](FakeSession& session, const FakeRequest& request) {
