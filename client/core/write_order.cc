@@ -59,7 +59,6 @@ bool WriteOrder::TakeOrAwaitTurn(Call& call, const Node& node, TimePoint now) {
 
 // Returns true once the wait is over.
 bool WriteOrder::AwaitTurn(Call& call, const Node& node, TimePoint now) {
-  if (now >= backlog_.split_at) SplitLanes(Split::kAll);
   OnWaiting(call);
   WriteLane& lane = lanes_[call.write.lane];
   if (lane.first() != &call) return !HoldUntil(call, TimePoint::max(), now);
@@ -102,16 +101,16 @@ void WriteOrder::OnRetry(Call& call, const Error* refusal, TimePoint now) {
   const ErrorCode code = refusal != nullptr ? refusal->code : ErrorCode::kConnectionLost;
   const bool overloaded = code == ErrorCode::kOverloaded || code == ErrorCode::kDiskFull;
   WriteLane& lane = lanes_[call.write.lane];
+  const bool stops_run = lane.Follows(call);
   lane.OnFailed(call, overloaded);
   Enqueue(call);
   WakeHeldFirst(lane);
   AddToBacklog(call);
   backlog_.obstacle.reset();
   if (refusal != nullptr && NeedsOperator(code)) backlog_.obstacle = *refusal;
-  // The rejected kind stays in its lane, so a split does not disturb its order.
-  if (overloaded && backlog_.split != Split::kAll) backlog_.kinds.front() = ScopeOf(call).kind;
-  backlog_.split_at =
-      overloaded ? std::min<TimePoint>(backlog_.split_at, now + kTimeToSplit) : TimePoint::max();
+  if (!overloaded) backlog_.split_at = TimePoint::max();
+  // The later writes of a run only repeat the error of the one that has stopped it.
+  if (overloaded && (stops_run || backlog_.split_at == TimePoint::max())) OnOverload(call, now);
   if (code == ErrorCode::kDiskFull) SplitLanes(Split::kAll);
   if (code == ErrorCode::kFrozen) SplitLanes(Split::kPassingFreeze);
 }
@@ -206,6 +205,14 @@ void WriteOrder::WakeHeldFirst(const WriteLane& lane) {
 }
 
 // The second rule: a lane for each kind.
+
+// The rejected kind stays in its lane, so a split does not disturb its order.
+void WriteOrder::OnOverload(const Call& rejected, TimePoint now) {
+  if (backlog_.split == Split::kAll) return;
+  backlog_.kinds.front() = ScopeOf(rejected).kind;
+  backlog_.split_at = std::min<TimePoint>(backlog_.split_at, now + kTimeToSplit);
+  if (now >= backlog_.split_at) SplitLanes(Split::kAll);
+}
 
 void WriteOrder::SplitLanes(Split which) {
   if (backlog_.split >= which) return;

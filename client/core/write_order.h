@@ -69,7 +69,7 @@ class WriteOrder {
   // It is reset when the last WriteProgress::delayed write ends.
   struct Backlog {
     std::size_t writes = 0;
-    TimePoint split_at = TimePoint::max();  // if the current overload lasts
+    TimePoint split_at = TimePoint::max();  // by a further rejection in the same overload
     Split split = Split::kNone;
     std::array<WriteKind, kLanes> kinds{};  // of the lanes
     std::optional<Error> obstacle{};        // the latest refusal, if it needs an operator
@@ -86,6 +86,7 @@ class WriteOrder {
   bool HoldUntil(Call& call, TimePoint until, TimePoint now);
   void WakeHeldFirst(const WriteLane& lane);
 
+  void OnOverload(const Call& rejected, TimePoint now);
   void SplitLanes(Split which);
   std::uint8_t ChooseLane(const Call& call);
 

@@ -281,6 +281,19 @@ TEST_F(TimedWriteOrder, OneAcceptedWriteEndsTheRoundsAfterAFreeze) {
   EXPECT_LT(watch.elapsed(), 200ms);
 }
 
+// The last write is of another kind, and the backlog outlasts the time for separating the kinds.
+TEST_F(TimedWriteOrder, OneRejectionKeepsTheOrderOfAllKeysOnASlowLink) {
+  Client client(ClientOptions());
+  first_.SetScript(Rejecting(wire::OVERLOADED, {}, 100ms));
+  Submit(client, 30, 0ms);
+  puts_.push_back(client.AsyncPut("other", "30", {.timeout = 600s}, boost::asio::use_future));
+  std::this_thread::sleep_for(50ms);
+  first_.SetScript([this](FakeSession& session, const FakeRequest& request) {
+    session.After(80ms, [=, this](FakeSession& later) { Execute(later, request); });
+  });
+  ExpectAllInOrder();
+}
+
 TEST_F(TimedWriteOrder, WritesThatAreHeldUntilTheirDeadlinesHaveAKnownOutcome) {
   for (const auto& [rejection, error] : {std::pair(wire::FROZEN, ErrorCode::kFrozen),
                                          std::pair(wire::NO_LEADER, ErrorCode::kDeadline)}) {
