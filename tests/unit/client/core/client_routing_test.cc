@@ -78,7 +78,7 @@ TEST(ClientRouting, AHandshakeThatTimedOutIsRepeatedWithMorePatience) {
 }
 
 TEST(ClientRouting, NewWritesAvoidASilentLeaderAndEarlierOnesStayUnknown) {
-  const FakeNode next({.id = 2}, KeyValueScript(2));
+  const FakeNode next({.id = 2, .leader = MakeHint(2, "")}, KeyValueScript(2));
   FakeNode silent({.id = 1,
                    .leader = MakeHint(1, ""),
                    .members = {MakeHint(2, next.address())},
