@@ -67,6 +67,12 @@ bool HasSubstitute(const Node& node, const NodeTable& nodes, TimePoint now) {
   });
 }
 
+// The later write is not sent, so no redirect shows that it needs a dead connection replaced.
+NextAttempt WaitUrgently(const Call& call, TimePoint now) {
+  call.connection().OnWanted(now);
+  return {.check_at = now + kMinSilence};
+}
+
 }  // namespace
 
 NextAttempt AttemptPlanner::Plan(Call& call, TimePoint now) {
@@ -85,13 +91,14 @@ NextAttempt AttemptPlanner::Plan(Call& call, TimePoint now) {
     return {.check_at = std::min(race_check, overdue)};
   }
   if (MayStillAnswer(call, now)) {
+    if (call.write.urgent) return WaitUrgently(call, now);
     const auto interval = call.is_watch() ? call.watch().grace() : kMinSilence;
     return {.check_at = std::min(race_check, now + interval)};
   }
   if (GiveUpNode(call, now)) return {.action = NextAttempt::Action::kLeave};
   if (!call.write.urgent) return {.check_at = race_check};
   // Giving the write up helps the next one only if another node can execute that.
-  if (!KnowsLeaderOrAsks(nodes_, now)) return {.check_at = now + kMinSilence};
+  if (!KnowsLeaderOrAsks(nodes_, now)) return WaitUrgently(call, now);
   return {.action = NextAttempt::Action::kFail};
 }
 

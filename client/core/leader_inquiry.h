@@ -8,8 +8,8 @@
 
 namespace quorate::internal {
 
-// Both functions judge by the latest answers. If they return true, they have asked again, and the
-// caller should repeat the question soon.
+// The first two functions judge by the latest answers. If they return true, they have asked again,
+// and the caller should repeat the question soon.
 
 // Whether an overdue write should keep waiting for its node, because that still seems to lead.
 // The node must be one that answers pings.
