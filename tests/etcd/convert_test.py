@@ -3,6 +3,7 @@
 import fcntl
 import gzip
 import json
+import os
 import shutil
 import struct
 import subprocess
@@ -14,6 +15,7 @@ from cluster import wait_until
 from etcd_builder import STORED, EtcdBuilder, revision_key, wal_segment, with_trailer
 from etcd_client import b64
 from etcd_support import EtcdTest
+from nemesis import _tables
 from processes import BIN, ROOT
 from support import Cluster
 
@@ -375,6 +377,46 @@ class RestoredCluster(Conversion):
             return status["changes"] == status["bytes"] == 0
 
         wait_until(is_empty, 30, "converted history remains")
+
+    def test_long_values_are_stored_separately_while_they_are_needed(self):
+        etcd, size = EtcdBuilder(), 100_000
+        compacted, past, current, replaced, last, deleted, orphan = (os.urandom(size) for _ in range(7))
+        etcd.put(b"z", compacted)
+        etcd.put(b"z", past)
+        floor = etcd.put(b"short")
+        etcd.buckets["meta"][b"finishedCompactRev"] = revision_key(floor)
+        changes = [
+            ("PUT", b"z", etcd.put(b"z", current), past),
+            ("PUT", b"twice", etcd.put(b"twice", replaced), None),
+        ]
+        etcd.put(b"twice", last, sub=1)
+        changes += [
+            ("PUT", b"gone", etcd.put(b"gone", deleted), None),
+            ("DELETE", b"gone", etcd.delete(b"gone"), deleted),
+            ("PUT", b"orphan", etcd.put(b"orphan", orphan, lease=99), None),
+        ]
+        etcd.current[b"orphan"]["lease"] = 0
+        self.assertEqual(self.convert(etcd.encode())["bytes"] // size, 5)
+        subprocess.run([BIN / "quorate-inspect", "backup", self.backup, "--verify"], check=True, capture_output=True)
+        client = self.restore(size=2)
+
+        def separate_values():
+            tables = _tables.tables_in(self.cluster[1].files)
+            return sum(table.blocks["footer"].stop for table in tables if table.family == "values") // size
+
+        def compact(revision, remaining):
+            client.call("Compact", revision=revision)
+            self.check_keys(client, etcd)  # After this strong read, node 1 has applied the compaction.
+            client.call("Defragment")
+            wait_until(lambda: separate_values() == remaining, 60, separate_values, interval=0.2)
+            self.check_keys(client, etcd)
+            self.assertEqual(self.cluster.quorate("verify")[0], 0)
+
+        self.assertEqual(separate_values(), 5)
+        self.assertTrue(self.events(self.watch(floor + 1), etcd.revision) == changes)
+        compact(floor + 2, remaining=4)
+        self.assertTrue(self.events(self.watch(floor + 2), etcd.revision) == changes[1:])
+        compact(client.call("LeaseGrant", TTL=600).header.revision, remaining=3)
 
     def test_an_empty_store_keeps_its_identity(self):
         etcd, cluster_id = EtcdBuilder(), 2**64 - 3

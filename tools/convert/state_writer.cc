@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string_view>
 #include <utility>
 
@@ -10,10 +11,12 @@
 #include "base/varint.h"
 #include "client/proto/limits.h"
 #include "storage/state/commands/leases/lease_rows.h"
+#include "storage/state/db/database.h"
 #include "storage/state/db/database_builder.h"
 #include "storage/state/history/history_rows.h"
 #include "storage/state/ordered_number.h"
 #include "storage/state/stored_record.h"
+#include "storage/state/values/value_reference.h"
 #include "tools/common/progress.h"
 
 namespace quorate::convert {
@@ -72,11 +75,12 @@ Status AddVersions(const BoltReader& file, bool verbose, Sorter& versions) {
   return {};
 }
 
-// Turns sorted versions into records and rows.
+// Turns sorted versions into records, rows and separate values.
 class VersionWriter {
  public:
-  VersionWriter(const Survey& survey, storage::DatabaseBuilder& database, Sorter& rows)
-      : survey_(survey), database_(database), rows_(rows) {
+  VersionWriter(const Survey& survey, storage::DatabaseBuilder& database, Sorter& rows,
+                Sorter& values)
+      : survey_(survey), database_(database), rows_(rows), values_(values) {
     history_.status = {.enabled = true,
                        .floor = survey.floor,
                        .retention_us = wire::kDefaultHistoryRetentionUs,
@@ -120,6 +124,7 @@ class VersionWriter {
     std::string value;
     storage::AppendVarint(value, bytes);
     QUORATE_RETURN_IF_ERROR(rows_.Add(storage::ChangeRow(revision_, number), value.append(key_)));
+    QUORATE_RETURN_IF_ERROR(SeparateValue());
     return rows_.Add(past_row, record_);
   }
 
@@ -135,12 +140,26 @@ class VersionWriter {
       head.lease = 0;
       record_ = storage::EncodeRecord(head, value);
     }
+    QUORATE_RETURN_IF_ERROR(SeparateValue());
     return database_.Add(storage::Family::kRecords, key_, record_);
+  }
+
+  // Replaces `record_` by a reference if its value is long. Only a key's last version in a revision
+  // is stored, and only once, so no name repeats.
+  Status SeparateValue() {
+    std::string_view value = record_;
+    const std::optional<storage::RecordHead> head = storage::TakeRecordHead(value);
+    if (!head || value.size() < storage::DatabaseOptions().min_separate_bytes) return {};
+    QUORATE_RETURN_IF_ERROR(values_.Add(storage::ValueName{head->mod_index, key_}.Encode(), value));
+    const std::string_view prefix(record_.data(), record_.size() - value.size());
+    record_ = storage::ValueReference{head->mod_index, prefix, value.size()}.Encode();
+    return {};
   }
 
   const Survey& survey_;
   storage::DatabaseBuilder& database_;
   Sorter& rows_;
+  Sorter& values_;
   storage::HistoryState history_;
   WrittenState written_;
   std::string next_key_;  // a reused buffer
@@ -180,16 +199,20 @@ Result<WrittenState> WriteState(storage::FileSystem& files, const BoltReader& fi
   ScratchFiles runs(files, scratch);
   auto versions = std::make_unique<Sorter>(runs, kSortedRunBytes);
   auto rows = std::make_unique<Sorter>(runs, kSortedRunBytes);
+  auto values = std::make_unique<Sorter>(runs, kSortedRunBytes);
   const auto created = storage::DatabaseBuilder::Create(scratch + "/database");
   if (!created) return Forward(created);
   storage::DatabaseBuilder& database = **created;
 
   QUORATE_RETURN_IF_ERROR(AddVersions(file, verbose, *versions));
-  VersionWriter writer(survey, database, *rows);
+  VersionWriter writer(survey, database, *rows, *values);
   QUORATE_RETURN_IF_ERROR(DrainWithProgress(std::move(versions), "writing keys", verbose,
                                             std::bind_front(&VersionWriter::Add, &writer)));
   Result<WrittenState> written = writer.Finish();
   if (!written) return written;
+  QUORATE_RETURN_IF_ERROR(
+      DrainWithProgress(std::move(values), "writing values", verbose,
+                        std::bind_front(&storage::DatabaseBuilder::AddValue, &database)));
 
   QUORATE_RETURN_IF_ERROR(AddLeases(survey.leases, *rows));
   for (const auto& [name, value] : survey.access.rows) {

@@ -1,7 +1,8 @@
 // The second pass over etcd's data, which builds a Quorate database.
 //
 // etcd orders its changes by revision. Sorted by key, they yield each key's current record, and for
-// history the record that each change replaced. A second sort orders the resulting rows.
+// history the record that each change replaced. Two more sorts order the resulting rows, and the
+// long values, which are stored separately.
 #pragma once
 
 #include <cstdint>

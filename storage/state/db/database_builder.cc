@@ -4,6 +4,7 @@
 #include <rocksdb/utilities/checkpoint.h>
 
 #include <cstdint>
+#include <optional>
 #include <utility>
 
 #include "storage/state/db/engine.h"
@@ -17,10 +18,8 @@ constexpr std::uint64_t kBuiltTableBytes = 32 << 20;
 // Writes the tables of one family. They do not overlap, so RocksDB has nothing to compact.
 class TableSeries {
  public:
-  TableSeries(const Engine& engine, Family family)
-      : db_(*engine.db),
-        family_(engine.Of(family)),
-        path_(db_.GetName() + "/new-" + family_.GetName()) {}
+  TableSeries(const Engine& engine, rocksdb::ColumnFamilyHandle& family)
+      : db_(*engine.db), family_(family), path_(db_.GetName() + "/new-" + family_.GetName()) {}
 
   rocksdb::Status Add(std::string_view key, std::string_view value) {
     if (table_ == nullptr) {
@@ -62,8 +61,19 @@ class IngestingBuilder final : public DatabaseBuilder {
     return status.ok() ? Status() : FailRocksDb(status, "writing a table");
   }
 
+  Status AddValue(std::string_view name, std::string_view value) override {
+    if (!values_) {
+      const rocksdb::Status created = engine_->values->CreateFamily();
+      if (!created.ok()) return FailRocksDb(created, "creating the column family for values");
+      values_.emplace(*engine_, *engine_->values->family());
+    }
+    const auto status = values_->Add(name, value);
+    return status.ok() ? Status() : FailRocksDb(status, "writing a table");
+  }
+
   Status Finish(raft::Position position, const std::string& snapshot) override {
     auto status = records_.FinishTable();
+    if (status.ok() && values_) status = values_->FinishTable();
     if (status.ok()) status = rows_.FinishTable();
     if (status.ok()) status = rows_.Add(kAppliedKey, EncodePosition(position));
     if (status.ok()) status = rows_.FinishTable();
@@ -76,8 +86,9 @@ class IngestingBuilder final : public DatabaseBuilder {
 
  private:
   const std::unique_ptr<Engine> engine_;
-  TableSeries records_{*engine_, Family::kRecords};
-  TableSeries rows_{*engine_, Family::kRows};
+  TableSeries records_{*engine_, engine_->Of(Family::kRecords)};
+  TableSeries rows_{*engine_, engine_->Of(Family::kRows)};
+  std::optional<TableSeries> values_;
 };
 
 }  // namespace

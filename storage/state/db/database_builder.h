@@ -19,6 +19,9 @@ class DatabaseBuilder {
 
   // The keys of each family must ascend. engine.h describes the values.
   virtual Status Add(Family family, std::string_view key, std::string_view value) = 0;
+  // Adds a separate value, to which one record or past row must refer (values/value_reference.h).
+  // The names must ascend.
+  virtual Status AddValue(std::string_view name, std::string_view value) = 0;
   // Creates the directory `snapshot`, with the files of a database at `position`.
   virtual Status Finish(raft::Position position, const std::string& snapshot) = 0;
 };
