@@ -5,6 +5,7 @@
 #include <limits>
 #include <utility>
 
+#include "client/common/fnv.h"
 #include "client/proto/limits.h"
 #include "client/proto/record_digest.h"
 #include "client/recipes/calls.h"
@@ -42,7 +43,8 @@ void TtlReads::AddUsedSpans(const Read& read, bool bridges_gaps, std::set<Span>&
     }
     std::uint64_t digest = 0;
     for (auto record = first; record != end; ++record) {
-      digest = wire::ExtendDigest(digest, record->revision, record->deadline_us);
+      const auto input = wire::DigestInput(record->revision, record->deadline_us);
+      digest = Fnv1a64({input.data(), input.size()}, digest);
     }
     spans.emplace(first->key, std::prev(end)->key, digest);
     first = std::find_if(end, records.end(), is_used);

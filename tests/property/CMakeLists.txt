@@ -11,6 +11,6 @@ quorate_tests(state_property_test QUICK LIBRARIES quorate_state quorate_proto OP
                       session_tracker.cc work_bound.cc ${PROJECT_SOURCE_DIR}/src/server/scheduler/write_demand.cc)
 target_link_options(state_property_test PRIVATE -Wl,--wrap=pthread_mutex_lock,--wrap=_ZN7quorate7storage15FirstPastHolderEmm)
 # For ignored_deadline_test.cc.
-target_link_options(state_property_test PRIVATE -Wl,--wrap=_ZN7quorate4wire12ExtendDigestEmmm)
+target_link_options(state_property_test PRIVATE -Wl,--wrap=_ZN7quorate4wire11DigestInputEmm)
 set_tests_properties(state_property_test flush_race_test PROPERTIES
                      ENVIRONMENT TSAN_OPTIONS=suppressions=${PROJECT_SOURCE_DIR}/tests/unit/state/rocksdb.supp)

@@ -1,6 +1,7 @@
 // An injected bug: digests ignore deadlines, so a transaction does not conflict with a touch.
 #include <gtest/gtest.h>
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <vector>
@@ -50,15 +51,13 @@ TEST(IgnoredDeadline, IsDetected) {
 
 }  // namespace
 
-// The linker's option --wrap defines these two symbols for wire::ExtendDigest().
-std::uint64_t RealDigest(std::uint64_t, std::uint64_t,
-                         std::uint64_t) asm("__real__ZN7quorate4wire12ExtendDigestEmmm");
-std::uint64_t WrappedDigest(std::uint64_t, std::uint64_t,
-                            std::uint64_t) asm("__wrap__ZN7quorate4wire12ExtendDigestEmmm");
+// The linker's option --wrap defines these two symbols for wire::DigestInput().
+using Input = std::array<char, 16>;
+Input RealInput(std::uint64_t, std::uint64_t) asm("__real__ZN7quorate4wire11DigestInputEmm");
+Input WrappedInput(std::uint64_t, std::uint64_t) asm("__wrap__ZN7quorate4wire11DigestInputEmm");
 
-std::uint64_t WrappedDigest(std::uint64_t digest, std::uint64_t mod_index,
-                            std::uint64_t deadline_us) {
-  return RealDigest(digest, mod_index, ignores_deadlines ? 0 : deadline_us);
+Input WrappedInput(std::uint64_t mod_index, std::uint64_t deadline_us) {
+  return RealInput(mod_index, ignores_deadlines ? 0 : deadline_us);
 }
 
 }  // namespace quorate::property::ignored_deadline_test

@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "base/situation.h"
+#include "client/common/fnv.h"
 #include "client/proto/record_digest.h"
 #include "client/proto/stored_number.h"
 #include "raft/injected_bugs.h"
@@ -85,7 +86,8 @@ Checked<bool> HoldsForCount(const wire::RangeCompare& compare, const RangeReader
 Checked<bool> HoldsForDigest(const wire::RangeCompare& compare, const RangeReader& reader) {
   std::uint64_t digest = 0;
   const auto add = [&](std::string_view /*key*/, const RecordHead& head, ValueView /*value*/) {
-    digest = wire::ExtendDigest(digest, head.mod_index, head.deadline_us);
+    const auto input = wire::DigestInput(head.mod_index, head.deadline_us);
+    digest = Fnv1a64({input.data(), input.size()}, digest);
     return true;
   };
   QUORATE_RETURN_IF_ERROR(reader.ForEach(compare.range(), /*with_values=*/false, add));
