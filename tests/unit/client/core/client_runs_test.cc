@@ -27,6 +27,7 @@ using testing::At;
 using testing::FakeNode;
 using testing::FakeRequest;
 using testing::FakeSession;
+using testing::Script;
 using Log = std::vector<std::string>;
 // Returns the error of a write, or OK to execute it.
 using Verdict = std::function<wire::Code(const FakeRequest&)>;
@@ -198,11 +199,17 @@ TEST_F(Runs, AnUnansweredWriteHoldsBackOnlyItsKey) {
 
 // The last write has the least time, and waits for the first ones only through another write.
 TEST_F(Runs, AWriteAtAFrozenLeaderEndsInTimeForTheNextOneOfItsKey) {
+  // A frozen node answers no new handshake either, so the client keeps its connection.
+  std::promise<void> thaw;
+  const Script freeze = [thawed = thaw.get_future().share()](FakeSession&, const FakeRequest&) {
+    thawed.wait();
+  };
   const FakeNode frozen({.id = 2,
                          .leader = testing::MakeHint(2, ""),
                          .members = {testing::MakeHint(1, node_.address())},
                          .confirmation_us = 1},
-                        testing::Silence);
+                        freeze);
+  const std::promise<void> thaws_when_destroyed = std::move(thaw);
   Client client(At({frozen.address()}).Timeout(60s));
   auto first = client.AsyncPut("a", "1", use_future);
   auto second = client.AsyncPut("a", "2", use_future);
