@@ -130,7 +130,7 @@ void Builder::Add(const wire::Command& command) {
 }
 
 int MagnitudeOf(std::uint64_t number) {
-  return static_cast<int>((std::bit_width(number) + 2) / 3);
+  return (std::bit_width(number) + 2) / 3;
 }
 
 }  // namespace
