@@ -47,7 +47,8 @@ std::uint64_t AllowanceOf(const wire::Command& command, Features features,
   return std::max<std::int64_t>(command.allowance(), FundsOf(command, balances));
 }
 
-// A command without an allowance or without a budget passes the balance on.
+// A command without an allowance or without a budget passes the balance on. A broken chain has
+// none.
 void UpdateChain(const wire::Command& command, const MutationContext& context, Applied& applied,
                  Sessions& sessions) {
   if (command.chain() == 0 || !context.features.Has(feature::kAllowances)) return;
@@ -57,10 +58,10 @@ void UpdateChain(const wire::Command& command, const MutationContext& context, A
   sessions.chains().Update(command.chain(), breaks, context.keys);
   if (!context.features.Has(feature::kMixedWrites)) return;
   if (context.meter != nullptr) RecordSpending(*context.meter, context.visits, applied);
-  if (command.budget() == 0 && !command.starts_chain() && !deferred) return;
+  if (command.budget() == 0 && !command.starts_chain() && !breaks) return;
   const std::int64_t balance =
       FundsOf(command, sessions.balances()) - CostToChain(command, applied);
-  const std::int64_t limit = deferred ? 0 : std::min<std::int64_t>(command.budget(), INT32_MAX);
+  const std::int64_t limit = breaks ? 0 : std::min<std::int64_t>(command.budget(), INT32_MAX);
   sessions.balances().Set(command.chain(),
                           static_cast<std::int32_t>(std::clamp(balance, -limit, limit)));
 }
