@@ -22,7 +22,7 @@ constexpr const char* kNotes =
     "Run `quorate COMMAND --help` for the options and examples of a command.\n"
     "Flags override environment variables, which override the config file. The file has lines\n"
     "such as json = true and sections such as [get]. Durations look like 250ms, 1.5s or 1m30s.\n"
-    "The argument - means stdin or stdout. Arguments after -- are taken literally.\n"
+    "The file name - means stdin or stdout. Arguments after -- are taken literally.\n"
     "Exit codes: 0 success, 1 other error, 2 usage error, 3 not found, 4 comparison failed,\n"
     "5 rejected (such as too stale or no quorum), 6 cannot connect, 7 timed out and not applied,\n"
     "8 outcome unknown, 9 incomplete export, 130 interrupted.\n"

@@ -192,6 +192,13 @@ Syntax Syntax::RequireOne() const {
   return Syntax(app_->require_option(1));
 }
 
+void Syntax::RequireUnless(const std::string& name, const bool& flag) const {
+  const CLI::Option* const option = app_->get_option(name);
+  app_->callback([option, &flag] {
+    if (option->count() == 0 && !flag) throw CLI::RequiredError(option->get_name());
+  });
+}
+
 template <typename T>
 Argument Syntax::Option(const std::string& name, T& variable,
                         const std::string& description) const {

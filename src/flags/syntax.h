@@ -74,6 +74,8 @@ class Syntax {
   // A group of arguments that help shows together.
   Syntax Group(const std::string& name, const std::string& description = {}) const;
   Syntax RequireOne() const;  // Exactly one argument of this group must be given.
+  // The argument `name` is required, unless parsing sets `flag`. Call it at most once per command.
+  void RequireUnless(const std::string& name, const bool& flag) const;
 
   // Parsing writes to `variable`, which must still exist then. A name that starts with a dash is a
   // flag, and any other name is positional. A flag also gets its alias from aliases.h. The template

@@ -74,7 +74,7 @@ std::string UsageErrors::DescribeMissing(const std::string& what) const {
     return what +
            ". Put -- before a value that starts with a dash: " + WithDoubleDash(words_.size() - 1);
   }
-  return what.starts_with("value ") ? what + ". The value - reads it from stdin" : what;
+  return what.starts_with("value ") ? what + ". To read it from stdin, use --stdin" : what;
 }
 
 std::string UsageErrors::DescribeMismatch(const std::string& what) const {

@@ -190,7 +190,9 @@ class ThreeNodes(Programs):
     def test_put_and_get(self):
         self.quorate("put k one", prints="")
         self.quorate("put k two --return-previous", prints="one")
-        self.quorate("put k -", stdin="three")
+        # The value - used to read stdin, which swallowed the input of a loop.
+        self.quorate("put k -", USAGE, stdin="three", says="--stdin")
+        self.quorate("put k --stdin", stdin="three")
         self.quorate("get k", prints="three")
         self.quorate("--json put k four", fields=f"key {PROOF}")
         self.quorate("--json put k five --return-previous", fields=f"key previous previous_index {PROOF}")

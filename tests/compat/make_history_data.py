@@ -55,14 +55,14 @@ def write(cluster):
 def write_deferred(cluster):
     """Leaves a deferred attempt in the logs. A release that executed it would increment the counter twice."""
     for number in range(12):
-        stable_output(cluster, "put", f"large/{number}", "-", stdin=b"x" * 1_000_000)
+        stable_output(cluster, "put", f"large/{number}", "--stdin", stdin=b"x" * 1_000_000)
     stable_output(cluster, "txn", "-", stdin=b"then\n incr plain/deferred\n del --from large/ --to large0\n")
     assert "\nquorate_deferred_writes_total 0" not in cluster.leader().http("/metrics")[1]
 
 
 def write_carried(cluster):
     """Leaves a write in the logs that needs its chain's balance. A release that ignored the balance would lose an increment."""
-    stable_output(cluster, "put", "large", "-", stdin=b"x" * 1_000_000)
+    stable_output(cluster, "put", "large", "--stdin", stdin=b"x" * 1_000_000)
     increment = {"key": "plain/carried", "by": 1}
     guarded = {
         "compare": [{"key": "large", "relation": "NOT_EQUAL", "value": b"other"}] * 8,
@@ -78,7 +78,7 @@ def write_carried(cluster):
 
 def write_visiting(cluster):
     """Leaves a write in the logs that fits its allowance only because it uses no value. Higher prices would lose it."""
-    stable_output(cluster, "put", "large", "-", stdin=b"x" * 1_000_000)
+    stable_output(cluster, "put", "large", "--stdin", stdin=b"x" * 1_000_000)
     stable_output(cluster, "txn", "-", stdin=b"if\n" + b" exists large\n" * 100 + b"then\n incr plain/visiting\n")
     assert "\nquorate_deferred_writes_total 0" in cluster.leader().http("/metrics")[1]
     stable_output(cluster, "del", "large")

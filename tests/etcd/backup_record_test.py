@@ -76,7 +76,7 @@ class Lifecycle(RecordTest):
 
     def check_a_new_member(self, index):
         def log_is_compacted():
-            self.expect(OK, "put", "filler", "-", stdin=os.urandom(100_000))
+            self.expect(OK, "put", "filler", "--stdin", stdin=os.urandom(100_000))
             self.expect(OK, "snapshot")
             return self.cluster.leader().says("log_first_index") > index + 2
 

@@ -20,6 +20,7 @@ namespace {
 struct WriteArguments {
   std::string key;
   std::string value;
+  bool bare_dash = false;   // `value` is a - that does not follow --
   bool from_stdin = false;  // instead of `value`
   std::string by = "1";
   std::string ttl;  // empty: the key stays
@@ -44,23 +45,17 @@ struct WriteArguments {
   }
 };
 
-// Such as a loop's: `while read key value; do quorate put "$key" "$value"; done < file`, in which a
-// value that is "-" would take up all lines that are left. Pipes do not tell.
-bool StdinHasBeenRead() {
-  return ::lseek(STDIN_FILENO, 0, SEEK_CUR) > 0;
-}
-
 tl::expected<std::string, ExitCode> ValueOf(const WriteArguments& arguments) {
   constexpr std::size_t kMostBytes = std::size_t{1} << 20;
-  if (!arguments.from_stdin) return arguments.value;
-  if (StdinHasBeenRead()) {
+  // Other programs read stdin for this value, so storing it would hide a mistake.
+  if (arguments.bare_dash) {
     PrintError(
-        "the value - reads stdin, but part of stdin has already been read. The key was not "
-        "written.\n"
-        "To store a literal dash: quorate put -- KEY -\n"
-        "To store the rest of stdin: cat | quorate put KEY -");
+        "the value - is ambiguous, so the key was not written.\n"
+        "To read the value from stdin, replace the dash with --stdin.\n"
+        "To store a dash, put -- before it.");
     return tl::make_unexpected(kExitUsage);
   }
+  if (!arguments.from_stdin) return arguments.value;
   std::optional<std::string> value = ReadStdin(kMostBytes);
   if (!value) return tl::make_unexpected(kExitOther);
   return *std::move(value);
@@ -174,12 +169,14 @@ Argument AddKey(Syntax command, WriteArguments& arguments) {
 }
 
 void AddValue(Syntax command, WriteArguments& arguments) {
-  command
-      .Option("value", arguments.value,
-              "Value (at most 1 MiB). - reads it from stdin, unless it follows --")
-      .DashMeansStdio(arguments.from_stdin)
-      .Required()
+  const Argument value =
+      command.Option("value", arguments.value, "Value (at most 1 MiB). A lone - must follow --")
+          .DashMeansStdio(arguments.bare_dash)
+          .NotInConfig();
+  command.Flag("--stdin", arguments.from_stdin, "Read the value from stdin")
+      .Excludes(value)
       .NotInConfig();
+  command.RequireUnless("value", arguments.from_stdin);
 }
 
 // "forever" becomes the empty string.
@@ -280,7 +277,7 @@ Command AddPut(Syntax app) {
       "Exit codes: 0 committed, 3 lease not found, 7 timed out and not applied, 8 outcome unknown.\n"
       "Examples:\n"
       "  quorate put colour green\n"
-      "  quorate put photo - < photo.jpg\n"
+      "  quorate put photo --stdin < photo.jpg\n"
       "  quorate put colour blue --return-previous\n"
       "  quorate put ticket/17 alice --ttl 30s\n"
       "  quorate put services/web-1 10.0.0.7:80 --lease 42\n"
@@ -374,7 +371,7 @@ Command AddAppend(Syntax app) {
       "8 outcome unknown.\n"
       "Examples:\n"
       "  quorate append journal 'one more line'\n"
-      "  quorate append journal - < /etc/hostname");
+      "  quorate append journal --stdin < /etc/hostname");
   return Make(append, arguments, Append);
 }
 

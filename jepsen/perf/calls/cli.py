@@ -2,7 +2,7 @@
 
 import subprocess
 
-from cluster import DIE_WITH_PARENT, ClusterError
+from cluster import BIN, DIE_WITH_PARENT, ClusterError
 from perf.calls.client import HOST, TIMEOUT_SECONDS, Call, Client, Tally, tally
 
 
@@ -24,8 +24,9 @@ class Program(Client):
 class QuorateProgram(Program):
     def words(self, call: Call) -> list[object]:
         key = call.keys[0]
-        command = {"put": ["put", key, "-"], "get": ["get", key], "range": ["scan", key]}[call.operation]
-        return [*self.member.system.cli(self.member.node().endpoint), f"--deadline={TIMEOUT_SECONDS}s", *command]
+        command = {"put": ["put", key, "--stdin"], "get": ["get", key], "range": ["scan", key]}[call.operation]
+        flags = [f"--endpoints={self.member.node().endpoint}", f"--deadline={TIMEOUT_SECONDS}s"]
+        return [BIN / "quorate", *flags, *command]  # Only the server is measured, and a baseline may lack --stdin.
 
 
 class Etcdctl(Program):

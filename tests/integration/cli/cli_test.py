@@ -42,7 +42,7 @@ class Commands(ClusterTest):
 
     def test_binary_value_from_stdin_comes_back_unchanged(self):
         value = bytes(range(256)) * 100
-        self.expect(OK, "put", "binary", "-", stdin=value)
+        self.expect(OK, "put", "binary", "--stdin", stdin=value)
         self.assertEqual(self.expect(OK, "get", "binary"), value)
 
     def test_json_reply(self):
@@ -123,7 +123,7 @@ class Commands(ClusterTest):
         self.assertIn(b"128 keys were skipped: this format requires valid UTF-8", err)
 
     def test_a_script_for_etcd_says_every_byte(self):
-        self.expect(OK, "put", "e/\"'$HOME", "-", stdin=b"\0\xff\n")
+        self.expect(OK, "put", "e/\"'$HOME", "--stdin", stdin=b"\0\xff\n")
         script = self.expect(OK, "export", "e/", "--format", "etcd")
         # Instead of etcdctl: what it would read.
         with TemporaryDirectory() as directory:
@@ -208,8 +208,8 @@ class Refusals(ClusterTest):
     def test_limits_are_named(self):
         self.assertRegex(self.error_of(USAGE, "put", "", "v"), "(?i)empty|key")
         self.assertIn("4096", self.error_of(USAGE, "put", "k" * 4097, "v"))
-        self.assertIn("1048576", self.error_of(USAGE, "put", "big", "-", stdin=b"x" * ((1 << 20) + 1)))
-        self.expect(OK, "put", "k" * 4096, "-", stdin=b"x" * (1 << 20))
+        self.assertIn("1048576", self.error_of(USAGE, "put", "big", "--stdin", stdin=b"x" * ((1 << 20) + 1)))
+        self.expect(OK, "put", "k" * 4096, "--stdin", stdin=b"x" * (1 << 20))
         self.assertEqual(len(self.expect(OK, "get", "k" * 4096)), 1 << 20)
 
     def test_missing_key(self):

@@ -141,7 +141,7 @@ class DeadConnections(LinkTest):
         self.after(1, self.cluster[1].pause)
         self.after(16, self.cluster[1].resume)
         # This write cannot be repeated, so it succeeds only on its first connection.
-        self.expect(OK, *tunnel.flags, "--deadline", "30s", "put", "k", "-", stdin=b"v" * 200_000)
+        self.expect(OK, *tunnel.flags, "--deadline", "30s", "put", "k", "--stdin", stdin=b"v" * 200_000)
         self.assertIn(tunnel.accepted[1], range(2, 6))
 
 
@@ -172,7 +172,16 @@ class SlowLinks(LinkTest):
         self.start()
         tunnel = self.tunnel()
         self.expect(
-            OK, *tunnel.flags, "--deadline", "12s", "put", "k", "-", "--idempotency-key", "once", stdin=b"v" * LARGE
+            OK,
+            *tunnel.flags,
+            "--deadline",
+            "12s",
+            "put",
+            "k",
+            "--stdin",
+            "--idempotency-key",
+            "once",
+            stdin=b"v" * LARGE,
         )
         self.assertLess(tunnel.up.offered, 1.1 * LARGE)
 
@@ -217,7 +226,7 @@ class SlowLinks(LinkTest):
             "10s",
             "put",
             "k",
-            "-",
+            "--stdin",
             "--idempotency-key",
             "once",
             stdin=b"v" * LARGE,

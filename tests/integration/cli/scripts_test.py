@@ -4,9 +4,10 @@ import contextlib
 import json
 import os
 import shlex
+import subprocess
 import unittest
 
-from cluster import tls_environment, wait_until
+from cluster import BIN, tls_environment, wait_until
 from support import OK, USAGE, Cluster, ClusterTest
 
 
@@ -41,6 +42,17 @@ class Keys(ClusterTest):
         self.enterContext(contextlib.chdir(self.cluster.directory))
         (self.cluster.directory / "test").touch()
         self.assertEqual(self.expect(OK, "--config", "test", "elect", "e", "--", "echo", "ran"), b"ran\n")
+
+    def test_a_dash_leaves_a_piped_loop_its_input(self):
+        loop = 'while read -r key value; do "$@" "$key" "$value" || echo "$key $?"; done'
+        for words in (["put"], ["append"], ["cas", "--expect-absent"]):
+            prefix = f"loop/{words[0]}/"
+            command = ["sh", "-c", loop, "sh", BIN / "quorate", "--endpoints", self.cluster.endpoints(), *words]
+            pairs = f"{prefix}a 1\n{prefix}b -\n{prefix}c 3\n"
+            done = subprocess.run(command, input=pairs, capture_output=True, text=True, timeout=60, check=True)
+            self.assertEqual(done.stdout, f"{prefix}b {USAGE}\n")
+            self.expect(OK, *words, f"{prefix}d", "--stdin", stdin=b"-")
+            self.assertEqual(self.expect(OK, "scan", prefix).decode(), f"{prefix}a\t1\n{prefix}c\t3\n{prefix}d\t-\n")
 
     def test_a_value_may_look_like_an_empty_flag(self):
         self.expect(OK, "put", "--", "word", "--ttl=")

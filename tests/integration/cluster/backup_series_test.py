@@ -32,7 +32,7 @@ class Series(ClusterTest):
         super().setUpClass()
         cls.cluster.administer("expect-backups", "1h")
         for key in "ab":
-            assert cls.cluster.quorate("put", key, "-", stdin=random.Random(key).randbytes(1 << 20))[0] == OK
+            assert cls.cluster.quorate("put", key, "--stdin", stdin=random.Random(key).randbytes(1 << 20))[0] == OK
 
     def setUp(self):
         self.directory = pathlib.Path(tempfile.mkdtemp(dir=self.cluster.directory))

@@ -35,7 +35,7 @@ class Hangs(unittest.TestCase):
         self.leader = self.cluster.leader()
 
     def put(self):
-        return self.cluster.quorate("--deadline", "1s", "put", f"key{random.random()}", "-", stdin=VALUE)[0] == OK
+        return self.cluster.quorate("--deadline", "1s", "put", f"key{random.random()}", "--stdin", stdin=VALUE)[0] == OK
 
     def write_until(self, condition):
         wait_until(lambda: [self.put(), condition()][1], PATIENCE, self.cluster.logs)
@@ -87,7 +87,7 @@ class OneNode(unittest.TestCase):
         self.node = self.cluster[1]
 
     def put(self):
-        return self.cluster.quorate("--deadline", "10s", "put", f"key{random.random()}", "-", stdin=VALUE)
+        return self.cluster.quorate("--deadline", "10s", "put", f"key{random.random()}", "--stdin", stdin=VALUE)
 
     def start(self, **options):
         self.node.process = subprocess.Popen(self.node.command("--bootstrap"), **options)
@@ -129,7 +129,9 @@ class OneNode(unittest.TestCase):
         self.cluster.__enter__().wait_ready()
         previous = b"v" * 10_000
         self.assertEqual(self.cluster.quorate("--deadline", "10s", "history", "on")[0], OK)
-        written = json.loads(self.cluster.quorate("--json", "--deadline", "10s", "put", "key", "-", stdin=previous)[1])
+        written = json.loads(
+            self.cluster.quorate("--json", "--deadline", "10s", "put", "key", "--stdin", stdin=previous)[1]
+        )
         self.node.terminate(PATIENCE)
         self.node.start()
         self.cluster.wait_ready()
@@ -157,7 +159,7 @@ class OneNode(unittest.TestCase):
             )
         for key in range(64):
             self.assertEqual(
-                self.cluster.quorate("--deadline", "30s", "put", f"key{key}", "-", stdin=bytes(1 << 20))[0], OK
+                self.cluster.quorate("--deadline", "30s", "put", f"key{key}", "--stdin", stdin=bytes(1 << 20))[0], OK
             )
 
         def open_after_reads():

@@ -21,7 +21,7 @@ class Handover(unittest.TestCase):
         cluster.administer("leader", "move", "1")
 
     def put(self, key, value, *ids):
-        code, _, error = self.cluster.quorate("--deadline", "10s", "put", key, "-", stdin=value, ids=ids)
+        code, _, error = self.cluster.quorate("--deadline", "10s", "put", key, "--stdin", stdin=value, ids=ids)
         self.assertEqual(code, 0, error.decode())
 
     def stop_and_expect_handover(self, stopped, remaining):

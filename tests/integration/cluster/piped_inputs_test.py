@@ -55,7 +55,7 @@ class PipedInputs(ClusterTest):
             with self.subTest(name), self.cluster:
                 self.cluster.wait_ready()
                 node = self.cluster[1]
-                self.expect(OK, "put", "k", "-", stdin=VALUE)
+                self.expect(OK, "put", "k", "--stdin", stdin=VALUE)
                 self.restart_with(node, script)
                 node.signal(signal.SIGHUP)
                 node.wait_logged("SIGHUP: no settings changed")

@@ -110,7 +110,7 @@ class NoRoom(CorruptionTest):
         corrupt_at = victim.says("applied")
 
         def frees_log():
-            self.quorate("put", "large", "-", stdin=bytes(1 << 20))
+            self.quorate("put", "large", "--stdin", stdin=bytes(1 << 20))
             return victim.says("log_first_index") > corrupt_at
 
         wait_until(frees_log, 60, self.cluster.logs)

@@ -32,7 +32,16 @@ class Links(unittest.TestCase):
         self.term = self.leader.says("term")
 
     def put(self, size=1, deadline="1s"):
-        command = [BIN / "quorate", "--endpoints", self.cluster.endpoints(), "--deadline", deadline, "put", "key", "-"]
+        command = [
+            BIN / "quorate",
+            "--endpoints",
+            self.cluster.endpoints(),
+            "--deadline",
+            deadline,
+            "put",
+            "key",
+            "--stdin",
+        ]
         value = self.cluster.directory / "value"  # The simulation cannot feed stdin from a pipe.
         value.write_bytes(os.urandom(size))
         with value.open("rb") as stdin:

@@ -39,7 +39,7 @@ class Inspect(ClusterTest):
 
     def write_some(self):
         self.expect(OK, "put", "colour", "green")
-        self.expect(OK, "put", "binary", "-", stdin=BINARY_VALUE)
+        self.expect(OK, "put", "binary", "--stdin", stdin=BINARY_VALUE)
         self.expect(OK, "put", "long", "x" * 1000)
         return self.json("del", "colour")["index"]
 

@@ -196,7 +196,7 @@ class TruncatedRange(ClusterTest):
         """Proxies such as nginx use HTTP/1.0, in which an orderly close is the end of the body."""
         node = self.cluster[1]
         for number in range(8):
-            self.expect(OK, "put", f"key{number}", "-", stdin=b"\x01" * 1_000_000)  # six times as long in JSON
+            self.expect(OK, "put", f"key{number}", "--stdin", stdin=b"\x01" * 1_000_000)  # six times as long in JSON
         with socket.create_connection((node.host, node.http_port), timeout=15) as reader:
             reader.sendall(b"GET /v1/keys?prefix=key HTTP/1.0\r\n\r\n")
             self.assertIn(b"200 OK", reader.recv(100))

@@ -116,7 +116,7 @@ class ManyStreams(HttpTest, ClusterTest):
         queries = ["key=large"] * 30 + [f"from-key=large&to=large{n}" for n in range(24)]
         streams = [self.watch(self.port, query) for query in queries]
         value = "x" * 1_000_000
-        self.expect(OK, "put", "large", "-", stdin=value.encode())
+        self.expect(OK, "put", "large", "--stdin", stdin=value.encode())
         for stream in streams:
             self.assertEqual(next_change(stream)["value"], value)
 
@@ -124,7 +124,7 @@ class ManyStreams(HttpTest, ClusterTest):
         stuck = [self.raw_watch(f"from-key=stuck&to=stuck{n % 25}") for n in range(50)]
         healthy = self.watch(self.port, "key=stuck")
         for digit in "123":
-            self.expect(OK, "put", "stuck", "-", stdin=digit.encode() * 1_000_000)
+            self.expect(OK, "put", "stuck", "--stdin", stdin=digit.encode() * 1_000_000)
             self.assertEqual(next_change(healthy)["value"][0], digit)
         self.assertTrue(0 < metric(self.node, "http_stream_queued_bytes") < 20_000_000)
         for peer in stuck:
@@ -143,7 +143,7 @@ class ManyStreams(HttpTest, ClusterTest):
 
     def test_an_entry_larger_than_a_page_arrives_whole(self):
         for key in "abc":
-            self.expect(OK, "put", f"whole/{key}", "-", stdin=b"x" * 900_000)
+            self.expect(OK, "put", f"whole/{key}", "--stdin", stdin=b"x" * 900_000)
         stream = self.watch(self.port, "prefix=whole/")
         appends = json.dumps({"then": [{"operation": "append", "key": f"whole/{key}", "value": "y"} for key in "abc"]})
         self.assertEqual(

@@ -73,7 +73,7 @@ class ThreeNodes(DurableWatchTest):
         start = self.write_three_changes("h/snapshot")
         end = self.put("outside", "2")
         for _ in range(30):
-            self.expect(OK, "put", "outside", "-", stdin=b"x" * 60_000)
+            self.expect(OK, "put", "outside", "--stdin", stdin=b"x" * 60_000)
         wait_until(
             lambda: all((node.says("log_first_index") or 0) > end for node in self.cluster.running()),
             60,

@@ -102,7 +102,7 @@ class OtherLists(ClusterTest):
     def test_versions_end_at_the_state_of_the_first_page(self):
         self.cluster.enable_history("")
         for _ in range(12):
-            self.expect(OK, "put", "k", "-", stdin=b"v" * 400_000)
+            self.expect(OK, "put", "k", "--stdin", stdin=b"v" * 400_000)
         words = ["history", "show", "k"]
         code, out, _ = interrupted(self.cluster, words, lambda: self.expect(OK, "put", "k", "later"))
         self.assertEqual((code, len(out.splitlines())), (OK, 12))

@@ -146,7 +146,7 @@ class OneNode(WatchTest):
     def test_an_entry_larger_than_a_page_and_the_history(self):
         keys = [f"l/{i}" for i in range(5)]
         for key in keys:
-            self.expect(OK, "put", key, "-", stdin=b"v" * 700_000)
+            self.expect(OK, "put", key, "--stdin", stdin=b"v" * 700_000)
         _, out, _ = self.watch("l/")
         self.transaction(*(f"append {key} x" for key in keys))
         self.expect(OK, "put", "l/end", "1")

@@ -125,7 +125,7 @@ class RestrictedUsers(SecureCluster):
         self.assertIn(wire.first(wire.decode(deleted.value), 6), (b"drop/", b"drop/2"))
 
     def test_a_write_only_user_learns_no_lengths(self):
-        self.ok(ADMIN, "put", "drop/large", "-", stdin=b"x" * 1_048_000)
+        self.ok(ADMIN, "put", "drop/large", "--stdin", stdin=b"x" * 1_048_000)
         append = ("--json", "append", "drop/large", "y" * 1000)
         self.assertIn(b"1049000", self.run_as(ADMIN, *append)[1])
         _, out, error = self.run_as(SHOP, *append)

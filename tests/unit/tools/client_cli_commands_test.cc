@@ -243,22 +243,24 @@ TEST_F(Cli, AppendTakesBytesFromStdin) {
   const FakeNode node({}, canned.Script());
   const std::string bytes("\0\xff\n", 3);
   std::ofstream(Path("in"), std::ios::binary) << bytes;
-  EXPECT_EQ(Run(node.address(), "append k - <" + Path("in")).code, 0);
+  EXPECT_EQ(Run(node.address(), "append k --stdin <" + Path("in")).code, 0);
   EXPECT_EQ(canned.command.append().value(), bytes);
   const FakeNode full({}, Refusing(wire::VALUE_TOO_LARGE));
   EXPECT_EQ(Run(full.address(), "append k v").code, 2);
 }
 
-TEST_F(Cli, ADashIsStdinAndBehindTwoItself) {
+TEST_F(Cli, AValueMayStartWithADash) {
   const FakeNode node({}, testing::KeyValueScript(1));
   const auto stored = [&](const std::string& put) {
     const Output output = Run(node.address(), put);
     EXPECT_EQ(output.code, 0) << put << output.err;
     return Run(node.address(), "get k").out;
   };
-  EXPECT_EQ(stored("put k - </dev/null"), "");
+  EXPECT_EQ(stored("put k --stdin </dev/null"), "");
   EXPECT_EQ(stored("put k -- -"), "-");
   EXPECT_EQ(stored("put -- k -"), "-");
+  EXPECT_EQ(stored("put -- k --stdin"), "--stdin");
+  EXPECT_EQ(stored("put k get"), "get");
   EXPECT_EQ(stored("put k -Xmx512m"), "-Xmx512m");
   EXPECT_EQ(stored("put k -help"), "-help");
   EXPECT_EQ(stored("put k -5"), "-5");
@@ -269,21 +271,23 @@ TEST_F(Cli, ADashIsStdinAndBehindTwoItself) {
   EXPECT_NE(flag.err.find("put k -- --verbos"), std::string::npos) << flag.err;
 }
 
-TEST_F(Cli, AValueFromStdinLeavesALoopItsInput) {
+TEST_F(Cli, AWriteNeedsEitherAValueOrStdin) {
   const FakeNode node({}, testing::KeyValueScript(1));
-  std::ofstream(Path("in")) << "a 1\nb -\nc 3\n";
-  const std::string quorate = QUORATE_BINARY " --endpoints " + node.address();
-  const std::string loop =
-      "while read k v; do " + quorate + " put $k $v 2>" + Path("said") + "$k; done <" + Path("in");
-  static_cast<void>(std::system(loop.c_str()));  // NOLINT(concurrency-mt-unsafe)
-  EXPECT_NE(Slurp("saidb").find("key was not written"), std::string::npos) << Slurp("saidb");
-  EXPECT_EQ(Run(node.address(), "get b").code, 3);
-  EXPECT_EQ(Run(node.address(), "get c").out, "3");
+  for (const char* command : {"put k", "append k", "cas --expect-absent k"}) {
+    for (const char* rest : {"", " -", " v --stdin", " - --stdin", " --stdin=false"}) {
+      const Output output = Run(node.address(), std::string(command) + rest);
+      EXPECT_EQ(output.code, 2) << command << rest;
+      EXPECT_NE(output.err.find("--stdin"), std::string::npos) << output.err;
+    }
+  }
+  const Output flag = Run(node.address(), "put k --json");
+  EXPECT_NE(flag.err.find("put k -- --json"), std::string::npos) << flag.err;
+  EXPECT_EQ(Run(node.address(), "get k").code, 3);
 }
 
 TEST_F(Cli, AClosedStdinOrStdoutIsAnErrorAtOnce) {
   const FakeNode node({}, testing::KeyValueScript(1));
-  EXPECT_EQ(Run(node.address(), "put k - <&-").code, 1);
+  EXPECT_EQ(Run(node.address(), "put k --stdin <&-").code, 1);
   EXPECT_EQ(Run(node.address(), "put k v").code, 0);
   const std::string closed = "sh -c '" QUORATE_BINARY " --endpoints " + node.address() +
                              " get k >&- 2>" + Path("said") + "'";

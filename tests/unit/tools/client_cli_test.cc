@@ -67,7 +67,7 @@ TEST_F(Cli, BinaryValuesComeBackByteByByte) {
   std::string bytes;
   for (int i = 0; i < 256; ++i) bytes.push_back(static_cast<char>(i));
   std::ofstream(Path("in"), std::ios::binary) << bytes;
-  EXPECT_EQ(Run(node.address(), "put k - <" + Path("in")).code, 0);
+  EXPECT_EQ(Run(node.address(), "put k --stdin <" + Path("in")).code, 0);
   EXPECT_EQ(Run(node.address(), "get k").out, bytes);
   EXPECT_TRUE(
       nlohmann::json::parse(Run(node.address(), "--json get k").out).contains("value_base64"));
