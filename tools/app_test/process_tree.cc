@@ -1,5 +1,7 @@
 #include "tools/app_test/process_tree.h"
 
+#include <unistd.h>
+
 #include <algorithm>
 #include <array>
 #include <csignal>
@@ -10,6 +12,7 @@
 #include <string>
 
 #include "client/common/parse.h"
+#include "tools/kv/supervisor.h"
 
 namespace quorate::tools::app_test {
 namespace {
@@ -55,9 +58,14 @@ bool HasAnySocket(pid_t process, const std::set<std::string>& sockets) {
       });
 }
 
-bool IsCommandLineClient(pid_t process) {
+std::string NameOfProcess(pid_t process) {
   std::string name;
   std::getline(std::ifstream(ProcFile(process, "comm")), name);
+  return name;
+}
+
+bool IsCommandLineClient(pid_t process) {
+  const std::string name = NameOfProcess(process);
   return name == "quorate" || name == "etcdctl" || name == "curl";
 }
 
@@ -96,9 +104,10 @@ pid_t ProcessTree::FindWorker(std::uint16_t source_port, const std::set<pid_t>& 
   for (const pid_t process : WithDescendants(roots)) {
     if (!HasAnySocket(process, sockets)) continue;
     if (process == main) return 0;
-    const bool stands_for_parent =
-        IsCommandLineClient(process) && !roots.contains(process) && parents_.at(process) != main;
-    return stands_for_parent ? parents_.at(process) : process;
+    if (!IsCommandLineClient(process) || roots.contains(process)) return process;
+    pid_t caller = parents_.at(process);
+    if (NameOfProcess(caller) == kSupervisorName) caller = parents_.at(caller);
+    return caller != main && caller != ::getpid() ? caller : process;
   }
   return 0;
 }

@@ -50,21 +50,22 @@ Descendants::~Descendants() {
   Reap();
 }
 
-std::vector<pid_t> Descendants::Children() const {
+std::vector<pid_t> Descendants::Children(pid_t supervisor) const {
   std::vector<pid_t> children;
   if (PeekEndedChild() >= 0 && ProcShowsOwnNamespace()) AppendChildProcesses(::getpid(), children);
   std::erase_if(children, [this](pid_t pid) { return earlier_children_.contains(pid); });
+  if (std::erase(children, supervisor) > 0) AppendChildProcesses(supervisor, children);
   return children;
 }
 
-std::vector<pid_t> Descendants::All() const {
-  std::vector<pid_t> all = Children();
+std::vector<pid_t> Descendants::All(pid_t supervisor) const {
+  std::vector<pid_t> all = Children(supervisor);
   for (std::size_t next = 0; next < all.size(); ++next) AppendChildProcesses(all[next], all);
   return all;
 }
 
-void Descendants::Reap(pid_t command) {
-  for (pid_t pid = PeekEndedChild(); pid > 0 && pid != command; pid = PeekEndedChild()) {
+void Descendants::Reap() {
+  for (pid_t pid = PeekEndedChild(); pid > 0; pid = PeekEndedChild()) {
     ::waitpid(pid, nullptr, WNOHANG);
     earlier_children_.erase(pid);
   }

@@ -18,12 +18,12 @@ class Descendants {
   Descendants(const Descendants&) = delete;
   Descendants& operator=(const Descendants&) = delete;
 
-  // The command and the adopted orphans, until they are reaped.
-  std::vector<pid_t> Children() const;
-  // Lists parents before their children.
-  std::vector<pid_t> All() const;
-  // Reaps the children that have ended, but returns on reaching `command`, to preserve its status.
-  void Reap(pid_t command = 0);
+  // Includes the adopted orphans, until they are reaped. `supervisor` is replaced by its children.
+  std::vector<pid_t> Children(pid_t supervisor = 0) const;
+  // Lists parents before their children, and omits `supervisor`.
+  std::vector<pid_t> All(pid_t supervisor = 0) const;
+  // Reaps the children that have ended.
+  void Reap();
 
  private:
   std::set<pid_t> earlier_children_;

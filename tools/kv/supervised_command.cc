@@ -2,28 +2,19 @@
 
 #include <unistd.h>
 
-#include <algorithm>
 #include <chrono>
-#include <thread>
+
+#include "tools/kv/poll_command.h"
 
 namespace quorate::tools {
 namespace {
 
-// The interval between checks of the command doubles between these, as most commands are short.
-constexpr std::chrono::microseconds kFirstCommandPoll{100};
-constexpr std::chrono::microseconds kMaxCommandPoll{5000};
 // The longest time before SIGKILL for a command that must end.
 constexpr std::chrono::seconds kCommandStopTime{1};
 // Limits the wait for processes that cannot be killed, such as those of another user.
 constexpr std::chrono::seconds kCommandKillTime{1};
-// A supervisor may signal the command shortly before it signals this process.
+// A service manager may signal the command shortly before it signals this process.
 constexpr std::chrono::milliseconds kSignalDeliveryTime{100};
-
-void PollCommand(const SupervisedCommand::Condition& done) {
-  for (auto poll = kFirstCommandPoll; !done(); poll = std::min(2 * poll, kMaxCommandPoll)) {
-    std::this_thread::sleep_for(poll);
-  }
-}
 
 void PollCommandFor(std::chrono::milliseconds limit, const SupervisedCommand::Condition& done) {
   const auto deadline = std::chrono::steady_clock::now() + limit;
@@ -54,7 +45,7 @@ void SupervisedCommand::Wait(const Condition& must_end) {
     SuspendIfRequested();
     return CommandEnded() || interrupt_.raised() || must_end();
   });
-  // A terminal or a supervisor signals both processes, and the command may be the first to notice.
+  // A terminal or a service manager signals both processes, and the command may notice first.
   const int status = child_.Ended().value_or(0);
   if (Interrupt::arrived()) {
     PollCommand([this] { return interrupt_.raised(); });
@@ -81,14 +72,14 @@ bool SupervisedCommand::Stop(int signal, const Condition& must_end) {
   return AllEnded();
 }
 
+// The supervisor remains a child for as long as it has descendants.
 bool SupervisedCommand::AllEnded() {
   return CommandEnded() && !GroupExists() && descendants_.Children().empty();
 }
 
 bool SupervisedCommand::CommandEnded() {
-  const bool ended = child_.Ended().has_value();
-  descendants_.Reap(ended ? 0 : child_.pid());
-  return ended;
+  descendants_.Reap();
+  return child_.Ended().has_value();
 }
 
 // The command's own process group reveals most descendants even where /proc does not list them.
@@ -104,7 +95,7 @@ bool SupervisedCommand::GroupExists() {
 void SupervisedCommand::SignalAll(int signal) {
   const pid_t command = child_.pid();
   const bool running = !CommandEnded();  // Afterwards, its ID may be reused.
-  std::vector<pid_t> processes = descendants_.All();
+  std::vector<pid_t> processes = descendants_.All(child_.supervisor());
   if (running && processes.empty()) processes.push_back(command);  // /proc is unavailable.
   // A signal to the group also reaches the processes that were started after the listing.
   const bool has_group = GroupExists();
@@ -119,7 +110,7 @@ void SupervisedCommand::SignalAll(int signal) {
 
 // These were started too late for SignalAll(), and no parent is left to stop them.
 void SupervisedCommand::SignalNewOrphans(int signal) {
-  for (const pid_t pid : descendants_.Children()) {
+  for (const pid_t pid : descendants_.Children(child_.supervisor())) {
     if (signalled_.insert(pid).second) SignalAndResume(pid, signal);
   }
 }
@@ -129,12 +120,12 @@ void SupervisedCommand::SignalNewOrphans(int signal) {
 void SupervisedCommand::SuspendIfRequested() {
   if (!DeferredSuspension::requested()) return;
   if (GroupExists()) ::kill(-child_.pid(), SIGSTOP);
-  for (const pid_t pid : descendants_.All()) {
+  for (const pid_t pid : descendants_.All(child_.supervisor())) {
     ::kill(pid, ::getpgid(pid) == ::getpgrp() ? SIGTSTP : SIGSTOP);
   }
   DeferredSuspension::Suspend();
   if (overdue_()) return;
-  for (const pid_t pid : descendants_.All()) ::kill(pid, SIGCONT);
+  for (const pid_t pid : descendants_.All(child_.supervisor())) ::kill(pid, SIGCONT);
   if (GroupExists()) ::kill(-child_.pid(), SIGCONT);
 }
 

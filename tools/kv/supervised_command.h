@@ -12,7 +12,6 @@
 #include "tools/kv/child.h"
 #include "tools/kv/deferred_suspension.h"
 #include "tools/kv/descendants.h"
-#include "tools/kv/group_kill_switch.h"
 
 namespace quorate::tools {
 
@@ -52,9 +51,10 @@ class SupervisedCommand {
 
   Interrupt& interrupt_;
   DeferredSuspension suspension_;
-  Descendants descendants_;  // precedes child_, which would otherwise count as an earlier child
+  // It adopts the processes of a supervisor that is killed. It precedes child_, whose supervisor
+  // would otherwise count as an earlier child.
+  Descendants descendants_;
   Child child_;
-  GroupKillSwitch kill_switch_{child_.pid()};
   Condition overdue_ = [] { return false; };
   std::set<pid_t> signalled_;
   bool group_ended_ = false;  // Its ID may then be reused.

@@ -4,7 +4,7 @@
 //   writes.cc                   one command for each write operation (delete_range.h: ranges)
 //   txn.cc                      transactions (transaction_text.h, range_text.h: their syntax)
 //   history.cc, lease.cc        earlier versions of keys, and leases
-//   lock.cc, elect.cc           run a program under a lock (lock_holder.h, child.h)
+//   lock.cc, elect.cc           run a program under a lock (lock_holder.h, supervisor.h)
 //
 // What the commands that write share.
 #pragma once

@@ -25,6 +25,8 @@ SCRIPT = (
     "echo $$ >shell.pid; sh worker background & setsid sh worker session & (setsid sh worker orphan &);"
     "sh worker foreground; true"
 )
+# The kernel discards SIGTSTP for the process group of a session leader.
+AS_JOB = [sys.executable, "-c", "import subprocess, sys; sys.exit(subprocess.call(sys.argv[1:], process_group=0))"]
 
 
 def status_of(pid, field):
@@ -73,6 +75,12 @@ class Job:
     def pid(self, worker):
         return int(self.read(f"{worker}.pid"))
 
+    def supervisor(self):
+        return int(status_of(self.pid("shell"), "PPid"))
+
+    def holder(self):
+        return int(status_of(self.supervisor(), "PPid"))
+
     def running(self, workers=WORKERS):
         """Waits for the start of the workers, and returns those that still exist."""
         return tuple(name for name in workers if Path(f"/proc/{self.pid(name)}").exists())
@@ -106,6 +114,15 @@ class Descendants(ClusterTest):
         self.assertEqual(job.process.wait(PATIENCE), status)
         self.assertEqual(job.running(), ())
 
+    def await_end(self, *pids):
+        for pid in pids:
+            wait_until(lambda pid=pid: has_ended(pid), PATIENCE, f"process {pid} still runs")
+
+    def assert_all_die(self, job, kill):
+        pids = [job.supervisor(), job.pid("shell"), *map(job.pid, WORKERS)]
+        kill(job.holder(), signal.SIGKILL)
+        self.await_end(*pids)
+
     def assert_holds_until_finished(self, job, signals=("TERM",) * 4):
         job.signals()
         self.expect(OK, "get", self.key)
@@ -138,15 +155,9 @@ class Descendants(ClusterTest):
                 self.assert_holds_until_finished(job)
 
     def test_the_workers_are_suspended_and_resumed_with_the_holder(self):
-        # The kernel discards SIGTSTP for the process group of a session leader.
-        as_job = [
-            sys.executable,
-            "-c",
-            "import subprocess, sys; sys.exit(subprocess.call(sys.argv[1:], process_group=0))",
-        ]
         for terminal in (False, True):
-            job = self.hold(terminal=terminal, prefix=as_job)
-            holder = int(status_of(job.pid("shell"), "PPid"))
+            job = self.hold(terminal=terminal, prefix=AS_JOB)
+            holder = job.holder()
             os.kill(holder, signal.SIGTSTP)
             for pid in (holder, *map(job.pid, WORKERS)):
                 wait_until(lambda pid=pid: status_of(pid, "State") == "T", PATIENCE, "a process was not suspended")
@@ -183,16 +194,66 @@ class Descendants(ClusterTest):
         os.kill(job.pid("shell"), signal.SIGKILL)
         self.assert_ends(job, 128 + signal.SIGKILL)
 
-    def test_a_killed_holder_takes_the_process_group_of_its_command_along(self):
-        for asked_to_stop in (False, True):
-            job = self.hold()
-            if asked_to_stop:  # This ends the shell, but not its workers.
-                job.process.terminate()
-                job.signals()
-            job.process.kill()
-            for worker in ("shell", "background", "foreground"):
-                wait_until(lambda pid=job.pid(worker): has_ended(pid), PATIENCE, f"{worker} still runs")
-            self.assertFalse(has_ended(job.pid("session")))
+    def test_a_killed_holder_takes_all_descendants_along(self):
+        for command, terminal, kill in itertools.product(("lock", "elect"), (False, True), (os.kill, os.killpg)):
+            with self.subTest(command=command, terminal=terminal, kill=kill.__name__):
+                self.assert_all_die(self.hold(command, terminal=terminal, prefix=AS_JOB), kill)
+
+    def test_a_killed_watch_takes_only_its_current_command_along(self):
+        job = self.watch(f"if mkdir first; then sh worker service & else {SCRIPT}; fi")
+        self.expect(OK, "put", self.key, "2")
+        job.running(["service", *WORKERS])
+        self.assert_all_die(job, os.kill)
+        self.assertFalse(has_ended(job.pid("service")))
+
+    def test_a_holder_is_killed_while_its_workers_stop(self):
+        job = self.hold()
+        job.process.terminate()  # This ends the shell, but not its workers.
+        job.signals()
+        job.process.kill()
+        self.await_end(*map(job.pid, WORKERS))
+
+    def test_a_suspended_holder_is_killed(self):
+        job = self.hold(prefix=AS_JOB)
+        os.kill(job.holder(), signal.SIGTSTP)
+        wait_until(lambda: status_of(job.holder(), "State") == "T", PATIENCE, "the holder was not suspended")
+        self.assert_all_die(job, os.kill)
+
+    def test_the_command_dies_with_both_the_holder_and_the_supervisor(self):
+        job = self.hold()
+        supervisor = job.supervisor()
+        os.kill(supervisor, signal.SIGSTOP)  # It must not react before it is killed too.
+        job.process.kill()
+        job.process.wait(PATIENCE)
+        os.kill(supervisor, signal.SIGKILL)
+        self.await_end(job.pid("shell"))
+
+    def test_the_workers_of_a_killed_supervisor_are_stopped(self):
+        job = self.hold()
+        os.kill(job.supervisor(), signal.SIGKILL)
+        self.assert_ends(job, 128 + signal.SIGKILL)
+
+    def test_a_signal_to_the_parent_of_the_command_reaches_the_holder(self):
+        job = self.hold()
+        os.kill(job.supervisor(), signal.SIGTERM)
+        self.assert_holds_until_finished(job)
+
+    def test_the_supervisor_keeps_no_connection_open(self):
+        descriptors = Path(f"/proc/{self.hold().supervisor()}/fd")
+        wait_until(lambda: len(os.listdir(descriptors)) == 1, PATIENCE, "it has more than its pipe")
+
+    def test_without_a_terminal_signals_to_the_callers_group_miss_the_command(self):
+        job = self.hold()
+        self.assertEqual(os.getpgid(job.pid("foreground")), job.pid("shell"))
+        os.killpg(job.process.pid, signal.SIGTERM)
+        self.assert_holds_until_finished(job)
+
+    def test_the_command_reads_the_terminal_after_a_ctrl_z_that_no_shell_could_undo(self):
+        script = "echo $$ >shell.pid; read -r line; exit $line"
+        job = Job(self, ["lock", next(self.keys), "--", "sh", "-c", script], terminal=True)
+        job.pid("shell")
+        job.keyboard.write(b"\x1a7\n")
+        self.assertEqual(job.process.wait(PATIENCE), 7)
 
     def test_only_a_second_signal_kills_while_the_lock_is_held(self):
         job = self.hold("elect", stderr=subprocess.PIPE)
