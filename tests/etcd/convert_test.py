@@ -12,7 +12,7 @@ import unittest
 from pathlib import Path
 
 from cluster import wait_until
-from etcd_builder import STORED, EtcdBuilder, revision_key, wal_segment, with_trailer
+from etcd_builder import STORED, EtcdBuilder, revision_key, snap_file, wal_segment, with_trailer
 from etcd_client import b64
 from etcd_support import EtcdTest
 from nemesis import _tables
@@ -214,7 +214,7 @@ class RealFiles(Conversion):
             self.check_missing_writes(member.parent, reason)
 
 
-class LastLeader(Conversion):
+class Directories(Conversion):
     """The directories of member 1 of three, whose database has applied index 9."""
 
     def member(self, *records, removed=(), crashed=False):
@@ -235,6 +235,8 @@ class LastLeader(Conversion):
     def entry(self, index=9):
         return "ENTRY", "WalEntry", {"term": 2, "index": index, "data": b"request"}
 
+
+class LastLeader(Directories):
     def test_a_leader_that_has_lost_its_majority_and_has_uncommitted_requests(self):
         led = self.voted(2, 1), self.entry()
         for later in ((), (self.voted(3, 1),), (self.entry(10), self.entry(11), self.voted(3, 1))):
@@ -262,6 +264,51 @@ class LastLeader(Conversion):
         database = (self.member() / "member/snap/db").read_bytes()
         self.check_missing_writes(database, "without the log")
         self.convert(with_trailer(database))
+
+
+class V2Keys(Directories):
+    def request(self, index, method, path="/1/dir/key", **fields):
+        data = STORED.encode("V2Request", {"method": method, "path": path, **fields})
+        return "ENTRY", "WalEntry", {"term": 2, "index": index, "data": data}
+
+    def directory_with(self, *requests, snap=None, later=()):
+        data = self.member(self.voted(2, 1), *requests, self.entry(), *later)
+        if snap is not None:
+            (data / f"member/snap/{1:016x}-{1:016x}.snap").write_bytes(snap_file(1, "/1/former"))
+            (data / f"member/snap/{2:016x}-{4:016x}.snap").write_bytes(snap)
+        return data
+
+    def test_they_prevent_the_conversion(self):
+        put = self.request(5, "PUT")
+        for name, data in {
+            "put": self.directory_with(put),
+            "posted": self.directory_with(self.request(5, "POST", "/1/dir")),
+            "in a snap file": self.directory_with(snap=snap_file(4, "/1/dir/key")),
+            "deleted conditionally": self.directory_with(put, self.request(6, "DELETE", prev_value="other")),
+            "deleted without a commit": self.directory_with(put, later=[self.request(10, "DELETE")]),
+            "deleted by a replaced entry": self.directory_with(put, self.request(7, "DELETE"), self.entry(6)),
+            "beside a deleted directory": self.directory_with(put, self.request(6, "DELETE", "/1/di", recursive=True)),
+            "not expired": self.directory_with(self.request(5, "PUT", expiration=9), self.request(6, "SYNC", time=8)),
+        }.items():
+            with self.subTest(name):
+                self.assertRegex(self.convert(data, code=FAILED)["problems"][0], "v2 API.*'/dir/.*--accept-v2-loss")
+        self.assertIn("v2 API", self.convert(self.directory_with(put), "--accept-v2-loss")["warnings"][0])
+
+    def test_a_damaged_snap_file_may_have_them(self):
+        data = self.directory_with(snap=snap_file(4, "/0/version").replace(b"version", b"VERSION"))
+        self.assertRegex(self.convert(data, code=FAILED)["problems"][0], "may have keys of its v2 API.*damaged")
+
+    def test_former_keys_and_members_do_not_count(self):
+        put, snap = self.request(3, "PUT"), snap_file(4, "/1/dir/key")
+        for name, data in {
+            "members": self.directory_with(self.request(5, "PUT", "/0/version"), snap=snap_file(4, "/0/members/1")),
+            "deleted": self.directory_with(put, self.request(5, "DELETE")),
+            "deleted before the snap file": self.directory_with(put, snap=snap_file(4)),
+            "directory deleted": self.directory_with(self.request(5, "DELETE", "/1/dir", recursive=True), snap=snap),
+            "expired": self.directory_with(self.request(5, "PUT", expiration=8), self.request(6, "SYNC", time=9)),
+        }.items():
+            with self.subTest(name):
+                self.assertEqual(self.convert(data)["warnings"], [])
 
 
 class RestoredCluster(Conversion):

@@ -1,6 +1,7 @@
 """Builds etcd database files, including those that a real etcd writes only in rare cases."""
 
 import hashlib
+import json
 import struct
 
 import proto_schema
@@ -18,16 +19,36 @@ def with_trailer(data):
     return data + hashlib.sha256(data).digest()
 
 
+def crc32c(data, crc=0):
+    crc ^= 0xFFFFFFFF
+    for byte in data:
+        crc ^= byte
+        for _ in range(8):
+            crc = crc >> 1 ^ 0x82F63B78 * (crc & 1)
+    return crc ^ 0xFFFFFFFF
+
+
+def snap_file(index, *paths):
+    """Returns a file of member/snap whose v2 store has these keys."""
+    root = {"Path": "/", "Children": {"1": {"Path": "/1", "Children": {}}}}
+    for path in paths:
+        parent = root
+        for name in path.split("/")[1:]:
+            parent["Children"] = parent["Children"] or {}
+            parent = parent["Children"].setdefault(
+                name, {"Path": f"{parent['Path'].rstrip('/')}/{name}", "Children": None}
+            )
+    data = STORED.encode("SnapData", {"store": json.dumps({"Root": root}), "position": {"index": index}})
+    return STORED.encode("SnapFile", {"crc": crc32c(data), "data": data})
+
+
 def wal_segment(*records):
     """Each record is its type, the name of its message, and the fields."""
-    segment, crc = b"", 0xFFFFFFFF
+    segment, crc = b"", 0
     for kind, name, fields in records:
         data = STORED.encode(name, fields)
-        for byte in data:
-            crc ^= byte
-            for _ in range(8):
-                crc = crc >> 1 ^ 0x82F63B78 * (crc & 1)
-        record = STORED.encode("WalRecord", {"type": kind, "crc": crc ^ 0xFFFFFFFF, "data": data})
+        crc = crc32c(data, crc)
+        record = STORED.encode("WalRecord", {"type": kind, "crc": crc, "data": data})
         segment += struct.pack("<Q", len(record)) + record + bytes(-len(record) % 8)
     return segment
 

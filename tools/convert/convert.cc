@@ -18,6 +18,7 @@
 #include "tools/common/replaced_file.h"
 #include "tools/convert/derived_id.h"
 #include "tools/convert/missing_writes.h"
+#include "tools/convert/v2_keys.h"
 
 namespace quorate::convert {
 namespace {
@@ -59,6 +60,19 @@ Status CheckComplete(const ConvertOptions& options, const Input& input,
   }
   warnings.push_back(finding);
   return {};
+}
+
+void CheckV2Keys(storage::FileSystem& files, const ConvertOptions& options, const Input& input,
+                 Survey& survey) {
+  const std::optional<std::string> finding = FindV2Keys(files, input);
+  if (!finding) return;
+  if (options.accept_v2_loss) {
+    survey.warnings.push_back(*finding + ". They are left out");
+  } else {
+    survey.problems.push_back(*finding +
+                              ". Quorate does not serve that API. To leave them out, pass "
+                              "--accept-v2-loss. See docs/guides/moving-from-etcd.md");
+  }
 }
 
 Status ChooseClusterId(const ConvertOptions& options, const Input& input, ConvertReport& report) {
@@ -144,6 +158,7 @@ Status Convert(const ConvertOptions& options, ConvertReport& report) {
   Result<Survey> survey = SurveyInput(*input, options.accept_corrupt_alarm, options.verbose);
   if (!survey) return Forward(survey);
   survey->warnings.insert(survey->warnings.begin(), accepted.begin(), accepted.end());
+  CheckV2Keys(*files, options, *input, *survey);
   report.survey = std::move(*survey);
   if (!report.survey.problems.empty()) {
     return Fail(ErrorCode::kCorrupt,

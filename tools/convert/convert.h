@@ -4,6 +4,7 @@
 //   input.h          opens and checks the input
 //   bolt_reader.h, etcd_file.h, wal_reader.h   parse it
 //   missing_writes.h rejects data that may lack acknowledged writes
+//   v2_keys.h        finds the keys of etcd's v2 API, which would be lost
 //   survey.h         the first pass, with request_survey.h, and access_rows.h for users and roles
 //   derived_id.h     the cluster ID of a snapshot
 //   state_writer.h   the second pass
@@ -26,6 +27,7 @@ struct ConvertOptions {
   bool force = false;
   bool accept_corrupt_alarm = false;
   bool accept_missing_writes = false;
+  bool accept_v2_loss = false;
   bool verbose = false;
 };
 

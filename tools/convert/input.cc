@@ -145,7 +145,8 @@ Result<Input> OpenEtcdInput(storage::FileSystem& files, const std::string& path,
   if (!wal) return Forward(wal);
   InputForm form = log ? InputForm::kDirectory : InputForm::kDatabase;
   if (etcd_format::HasTrailer(*size)) form = InputForm::kSnapshot;
-  return Input{*found, form, *lock, std::move(*file), *database, *meta, *wal};
+  const std::string member = log ? log->parent_path().string() : std::string();
+  return Input{*found, form, *lock, std::move(*file), *database, *meta, *wal, member};
 }
 
 }  // namespace quorate::convert

@@ -26,6 +26,7 @@ struct Input {
   BoltReader database;
   EtcdMeta meta;
   WalSummary wal;
+  std::string member;  // the directory that has snap and wal, or empty
 };
 
 // `path` is a snapshot, a database, a data directory, or "-" for stdin.

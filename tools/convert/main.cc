@@ -119,6 +119,8 @@ int Main(int argc, char** argv) {
                "Convert although etcd has found that its members' data differs");
   app.add_flag("--accept-missing-writes", options.accept_missing_writes,
                "Convert although the data may lack acknowledged writes, as a follower's may");
+  app.add_flag("--accept-v2-loss", options.accept_v2_loss,
+               "Convert although etcd has keys of its v2 API, which are left out");
   app.add_flag("--json", json, "Print the result as one JSON object");
   app.add_flag("-v,--verbose", options.verbose, "Show progress even if stderr is not a terminal");
   app.footer(

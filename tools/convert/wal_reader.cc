@@ -13,6 +13,7 @@ namespace quorate::convert {
 namespace {
 
 using etcd_format::stored::WalRecord;
+using WalVisitor = std::function<void(const WalRecord&)>;
 
 constexpr std::uint64_t kMaxWalRecordBytes = 256 << 20;
 
@@ -57,7 +58,7 @@ void Summarize(const WalRecord& record, std::uint64_t applied, WalSummary& summa
 
 // Each record follows a word whose low 56 bits are its length, and is padded to whole words.
 // Returns false at an invalid record.
-Result<bool> ReadSegment(const storage::File& file, std::uint64_t applied, WalSummary& summary) {
+Result<bool> ReadSegment(const storage::File& file, const WalVisitor& visit) {
   constexpr std::uint64_t kWord = 8;
   const Result<std::uint64_t> size = file.Size();
   if (!size) return Forward(size);
@@ -75,7 +76,7 @@ Result<bool> ReadSegment(const storage::File& file, std::uint64_t applied, WalSu
     if (!record.ParseFromString(*bytes)) return false;
     crc = record.type() == WalRecord::CRC ? record.crc() : storage::Crc32c(record.data(), crc);
     if (crc != record.crc()) return false;
-    Summarize(record, applied, summary);
+    visit(record);
     offset += kWord + (length + kWord - 1) / kWord * kWord;
   }
 }
@@ -88,6 +89,30 @@ std::uint64_t FirstIndexOf(std::string_view name) {
   return index;
 }
 
+// Visits the records of the segments that may have entries after `index`. Returns false if one is
+// invalid.
+Result<bool> ReadSegments(storage::FileSystem& files, const std::string& directory,
+                          std::uint64_t index, const WalVisitor& visit) {
+  const Result<std::vector<std::string>> names = files.List(directory);
+  if (!names) return Forward(names);
+  const std::string inside = directory + "/";
+  std::vector<std::string> segments;
+  for (const std::string& name : *names) {
+    if (!name.ends_with(".wal")) continue;
+    if (FirstIndexOf(name) <= index) segments.clear();
+    segments.push_back(inside + name);
+  }
+  bool all_valid = true;
+  for (const std::string& path : segments) {
+    const auto file = files.Open(path, storage::OpenMode::kReadOnly);
+    if (!file) return Forward(file);
+    const Result<bool> valid = ReadSegment(**file, visit);
+    if (!valid) return Forward(valid);
+    all_valid = all_valid && *valid;
+  }
+  return all_valid;
+}
+
 }  // namespace
 
 Result<WalSummary> ReadWal(storage::FileSystem& files, const std::string& directory,
@@ -95,24 +120,26 @@ Result<WalSummary> ReadWal(storage::FileSystem& files, const std::string& direct
   const Result<std::vector<std::string>> names = files.List(directory);
   if (!names) return Forward(names);
   WalSummary summary;
-  const std::string inside = directory + "/";
-  std::vector<std::string> segments;
-  for (const std::string& name : *names) {
-    // etcd allocates its next segment in advance, and removes that file when it stops.
-    if (name.ends_with(".tmp")) summary.crashed = true;
-    if (!name.ends_with(".wal")) continue;
-    if (FirstIndexOf(name) <= applied) segments.clear();
-    segments.push_back(inside + name);
-  }
-  for (const std::string& path : segments) {
-    const auto file = files.Open(path, storage::OpenMode::kReadOnly);
-    if (!file) return Forward(file);
-    const Result<bool> valid = ReadSegment(**file, applied, summary);
-    if (!valid) return Forward(valid);
-    if (!*valid) summary.incomplete = true;
-  }
-  if (summary.last_index != 0 && summary.last_index < applied) summary.incomplete = true;
+  // etcd allocates its next segment in advance, and removes that file when it stops.
+  summary.crashed =
+      std::ranges::any_of(*names, [](const std::string& name) { return name.ends_with(".tmp"); });
+  const Result<bool> valid = ReadSegments(files, directory, applied, [&](const WalRecord& record) {
+    Summarize(record, applied, summary);
+  });
+  if (!valid) return Forward(valid);
+  summary.incomplete = !*valid || (summary.last_index != 0 && summary.last_index < applied);
   return summary;
+}
+
+Status ForEachWalEntry(storage::FileSystem& files, const std::string& directory,
+                       std::uint64_t index, const WalEntryVisitor& visit) {
+  etcd_format::stored::WalEntry entry;
+  const Result<bool> valid = ReadSegments(files, directory, index, [&](const WalRecord& record) {
+    if (record.type() != WalRecord::ENTRY || !entry.ParseFromString(record.data())) return;
+    visit(entry.index(), entry.type() == 0 ? std::string_view(entry.data()) : std::string_view());
+  });
+  if (!valid) return Forward(valid);
+  return {};
 }
 
 }  // namespace quorate::convert

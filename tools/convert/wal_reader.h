@@ -3,7 +3,9 @@
 #pragma once
 
 #include <cstdint>
+#include <functional>
 #include <string>
+#include <string_view>
 
 #include "base/file_system.h"
 #include "tools/convert/errors.h"
@@ -32,5 +34,12 @@ struct WalSummary {
 // `applied` is the database's log index. A segment is read up to its first invalid record.
 Result<WalSummary> ReadWal(storage::FileSystem& files, const std::string& directory,
                            std::uint64_t applied);
+
+// `request` is empty for an entry of another kind.
+using WalEntryVisitor = std::function<void(std::uint64_t index, std::string_view request)>;
+// Visits at least the entries after `index`, as they were written. An entry replaces the earlier
+// ones at and after its index.
+Status ForEachWalEntry(storage::FileSystem& files, const std::string& directory,
+                       std::uint64_t index, const WalEntryVisitor& visit);
 
 }  // namespace quorate::convert
