@@ -22,7 +22,7 @@ quorate_library(quorate_tools
   import/etcd.cc import/etcd_v2.cc import/format.cc import/import.cc import/json.cc import/json_input.cc import/json_plain.cc
   import/json_stream_reader.cc import/lines.cc import/merged_databases.cc
   import/properties.cc import/record_sink.cc import/redis.cc import/report.cc
-  import/base64_evidence.cc import/source.cc import/ttl.cc
+  import/base64_evidence.cc import/extra_fields.cc import/lines_marks.cc import/source.cc import/ttl.cc
   kv/change_command.cc kv/child.cc kv/deferred_suspension.cc kv/delete_range.cc kv/explain.cc kv/get.cc kv/lock.cc kv/scan.cc
   kv/transaction_text.cc kv/txn.cc kv/watch.cc
   kv/descendants.cc kv/elect.cc kv/history.cc kv/lease.cc kv/lock_holder.cc kv/range_text.cc

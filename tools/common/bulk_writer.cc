@@ -26,6 +26,31 @@ bool MayBeOfOneRecord(const Error& error) {
   return IsOfThisRecordAlone(error) || error.code == ErrorCode::kDenied;
 }
 
+// A put that is `leased` becomes a nested transaction, which succeeds if its key has no lease.
+RangeTransaction MakeBulkTransaction(const std::vector<Change>& puts,
+                                     const std::vector<bool>& leased) {
+  RangeTransaction all;
+  for (std::size_t i = 0; i < puts.size(); ++i) {
+    RangePut put{.key = puts[i].key, .value = puts[i].value, .ttl = puts[i].ttl};
+    if (leased[i]) {
+      RangeTransaction guarded;
+      guarded.When(RangeCompare::Lease(puts[i].key, Relation::kEqual, 0)).Then(std::move(put));
+      all.Then(NestedTransaction(std::move(guarded)));
+    } else {
+      all.Then(std::move(put));
+    }
+  }
+  return all;
+}
+
+std::span<const RangeResult> ResultsOfReply(const WriteReply& /*reply*/) {
+  return {};
+}
+
+std::span<const RangeResult> ResultsOfReply(const RangeTransactionReply& reply) {
+  return reply.results;
+}
+
 }  // namespace
 
 // With several batches in the window, the link stays busy while one of them is committed.
@@ -64,6 +89,7 @@ bool BulkWriter::Add(Record record) {
   unsent_.puts.push_back(Change::Put(std::move(record.key), std::move(record.value)));
   unsent_.puts.back().ttl = record.ttl;
   unsent_.lines.push_back(record.line);
+  unsent_.leased.push_back(record.leased);
   unsent_.bytes += bytes;
   if (alone || in_flight_ == 0 || unsent_.lines.size() == kBatchRecords) Flush();
   return true;
@@ -136,19 +162,23 @@ void BulkWriter::Send(Batch batch) {
   // On the heap, so that the key and value that are being read stay where they are.
   auto kept = std::make_unique<Batch>(std::move(batch));
   const std::vector<Change>& puts = kept->puts;
+  const std::vector<bool>& leased = kept->leased;
   auto settle = [this, kept = std::move(kept)](const auto& reply) {
-    Settled(std::move(*kept), reply ? nullptr : &reply.error());
+    if (reply) {
+      Settled(std::move(*kept), nullptr, ResultsOfReply(*reply));
+    } else {
+      Settled(std::move(*kept), &reply.error(), {});
+    }
   };
   ++in_flight_;
   WriteOptions options{.cancellation = cancellation_};
+  const Change& put = puts.front();
+  if (put.value.size() > input_limits::kMaxPutBytes || std::ranges::count(leased, true) > 0) {
+    const RangeTransaction transaction = MakeBulkTransaction(puts, leased);
+    return client_.AsyncExecuteRange(transaction, options, std::move(settle));
+  }
   if (puts.size() > 1) {
     return internal::ToolCalls::AsyncPutBlindly(client_, puts, options, std::move(settle));
-  }
-  const Change& put = puts.front();
-  if (put.value.size() > input_limits::kMaxPutBytes) {
-    RangeTransaction large;
-    large.Then(RangePut{.key = put.key, .value = put.value, .ttl = put.ttl});
-    return client_.AsyncExecuteRange(large, options, std::move(settle));
   }
   options.ttl = put.ttl;
   client_.AsyncPut(put.key, put.value, options, std::move(settle));
@@ -162,17 +192,17 @@ void BulkWriter::SendSeparately(Batch batch) {
                  .bytes = put.key.size() + put.value.size(),
                  .uncertain = batch.uncertain};
     single.puts.push_back(std::move(put));
+    single.leased.push_back(batch.leased[i]);
     Send(std::move(single));
   }
 }
 
-void BulkWriter::Settled(Batch sent, const Error* error) {
+void BulkWriter::Settled(Batch sent, const Error* error, std::span<const RangeResult> results) {
   const std::lock_guard lock(mutex_);
   --in_flight_;
   if (error == nullptr) {
     window_.OnAcknowledged(sent.flight, Clock::now());
-    result_.written += sent.lines.size();
-    result_.bytes += sent.bytes;
+    CountWritten(sent, results);
     outage_told_ = false;
     Forget(sent);
   } else {
@@ -180,6 +210,17 @@ void BulkWriter::Settled(Batch sent, const Error* error) {
     Failed(std::move(sent), *error);
   }
   if (in_flight_ == 0) Flush();
+}
+
+void BulkWriter::CountWritten(const Batch& sent, std::span<const RangeResult> results) {
+  for (std::size_t i = 0; i < sent.puts.size(); ++i) {
+    if (sent.leased[i] && i < results.size() && !results[i].succeeded) {
+      ++result_.spared;
+    } else {
+      ++result_.written;
+      result_.bytes += sent.puts[i].key.size() + sent.puts[i].value.size();
+    }
+  }
 }
 
 void BulkWriter::Failed(Batch sent, const Error& error) {
@@ -190,6 +231,11 @@ void BulkWriter::Failed(Batch sent, const Error& error) {
     return SendSeparately(std::move(sent));
   }
   if (IsOfThisRecordAlone(error)) return GiveUp(sent);
+  // A user who may only write can still import the other records.
+  if (error.code == ErrorCode::kDenied && sent.leased.front()) {
+    sent.error->detail += ". A record with a lease needs the permissions read and write";
+    return GiveUp(sent);
+  }
   stopped_ = stopped_ || InVain(sent);
   if (stopped_) return GiveUp(sent);
   sent.due = Clock::now() + pause_;
@@ -201,7 +247,7 @@ void BulkWriter::Failed(Batch sent, const Error& error) {
 bool BulkWriter::InVain(const Batch& sent) const {
   switch (sent.error->code) {
     case ErrorCode::kCannotConnect:
-      return result_.written == 0;  // else it is an outage
+      return result_.written + result_.spared == 0;  // else it is an outage
     case ErrorCode::kDiskFull:
       return sent.attempts >= kFullAttempts;
     case ErrorCode::kNotLeader:  // and no other may be asked

@@ -8,6 +8,7 @@
 #include <deque>
 #include <mutex>
 #include <optional>
+#include <span>
 #include <string>
 #include <unordered_set>
 #include <vector>
@@ -23,11 +24,14 @@ struct Record {
   std::string value;
   std::uint64_t line = 0;  // of the input, where it begins; 0: it is of none
   std::chrono::milliseconds ttl{0};  // 0: the key stays
+  // A copy of a leased key. It does not overwrite a key with a lease, which it would detach.
+  bool leased = false;
 };
 
 struct BulkResult {
   std::uint64_t written = 0;
   std::uint64_t bytes = 0;           // of keys and values written
+  std::uint64_t spared = 0;          // not written because of Record::leased
   std::uint64_t resent = 0;          // attempts that were sent again: see BulkWriter
   std::uint64_t refused = 0;         // certainly not written
   std::uint64_t unknown = 0;         // given up without knowing
@@ -66,6 +70,7 @@ class BulkWriter {
   struct Batch {
     std::vector<Change> puts{};
     std::vector<std::uint64_t> lines{};  // Record::line of each put
+    std::vector<bool> leased{};          // and its Record::leased
     std::size_t bytes = 0;               // of keys and values
     int attempts = 0;
     bool uncertain = false;  // an earlier one may have been executed
@@ -100,7 +105,8 @@ class BulkWriter {
   void Flush();
   void Send(Batch batch);
   void SendSeparately(Batch batch);
-  void Settled(Batch sent, const Error* error);
+  void Settled(Batch sent, const Error* error, std::span<const RangeResult> results);
+  void CountWritten(const Batch& sent, std::span<const RangeResult> results);
   void Failed(Batch sent, const Error& error);
   bool InVain(const Batch& sent) const;
   void GiveUp(const Batch& sent);

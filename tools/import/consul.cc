@@ -27,7 +27,9 @@ std::optional<Record> ConvertConsul(const JsonObject& object, RecordSink& sink) 
   const bool locked = !object.Text("session").empty() || IsConsulLock(flags);
   if (locked && !sink.KeepAttached("had a lock by a Consul session")) return std::nullopt;
   if (flags != 0) sink.CountLoss("had flags, which are not imported");
-  return Record{.key = key->text, .value = *std::move(value)};
+  Record record{.key = key->text, .value = *std::move(value)};
+  if (!ApplyOtherMembers(object, {"flags", "session"}, record, sink)) return std::nullopt;
+  return record;
 }
 
 }  // namespace

@@ -1,14 +1,16 @@
 // Reads CSV and TSV: two columns, or any number with a header that names "key" and "value".
 #include <algorithm>
 #include <array>
+#include <utility>
 #include <vector>
 
 #include "src/format/base64.h"
 #include "src/format/escape.h"
 #include "tools/import/csv_reader.h"
+#include "tools/import/extra_fields.h"
 #include "tools/import/format.h"
+#include "tools/import/lines_marks.h"
 #include "tools/import/text.h"
-#include "tools/import/ttl.h"
 
 namespace quorate::tools {
 namespace {
@@ -28,11 +30,10 @@ struct Layout {
   std::size_t columns = 2;
   std::size_t key = 0;
   std::size_t value = 1;
-  // The columns that `quorate export` writes for data that is not UTF-8 or looks like a formula.
+  // The columns that `quorate export` writes for binary data, and for text that a tool may alter.
   std::size_t key_base64 = kNoColumn;
   std::size_t value_base64 = kNoColumn;
-  std::size_t ttl_ms = kNoColumn;
-  std::size_t ttl = kNoColumn;
+  std::vector<std::pair<std::size_t, std::string>> others{};  // the remaining columns, with names
 };
 
 std::string ColumnName(const std::string& cell) {
@@ -75,6 +76,17 @@ bool IsPadded(const Row& row) {
   return row.size() > 1 && row[1].starts_with(' ');
 }
 
+void AddOtherColumns(const Row& header, Layout& layout) {
+  const std::array read = {layout.key, layout.value, layout.key_base64, layout.value_base64};
+  for (std::size_t column = 0; column < header.size(); ++column) {
+    if (std::ranges::find(read, column) != read.end()) continue;
+    std::string name(Trimmed(header[column]));
+    std::erase(name, '"');
+    if (name.empty()) name = "column " + std::to_string(column + 1);
+    layout.others.emplace_back(column, std::move(name));
+  }
+}
+
 std::optional<Layout> FindHeader(const std::vector<Row>& rows, char separator) {
   for (std::size_t i = 0; i < std::min(rows.size(), kMaxPreambleRows); ++i) {
     Row names;
@@ -83,18 +95,19 @@ std::optional<Layout> FindHeader(const std::vector<Row>& rows, char separator) {
       const auto found = std::find(names.begin(), names.end(), name);
       return found == names.end() ? kNoColumn : static_cast<std::size_t>(found - names.begin());
     };
-    const Layout layout = {.separator = separator,
-                           .padded = IsPadded(rows[i]),
-                           .preamble_rows = i + 1,
-                           .header = true,
-                           .columns = rows[i].size(),
-                           .key = column("key"),
-                           .value = column("value"),
-                           .key_base64 = std::min(column("key_base64"), column("keybase64")),
-                           .value_base64 = std::min(column("value_base64"), column("valuebase64")),
-                           .ttl_ms = std::min(column("ttl_ms"), column("ttlms")),
-                           .ttl = column("ttl")};
-    if (layout.key != kNoColumn && layout.value != kNoColumn) return layout;
+    Layout layout = {.separator = separator,
+                     .padded = IsPadded(rows[i]),
+                     .preamble_rows = i + 1,
+                     .header = true,
+                     .columns = rows[i].size(),
+                     .key = column("key"),
+                     .value = column("value"),
+                     .key_base64 = std::min(column("key_base64"), column("keybase64")),
+                     .value_base64 = std::min(column("value_base64"), column("valuebase64"))};
+    if (layout.key != kNoColumn && layout.value != kNoColumn) {
+      AddOtherColumns(rows[i], layout);
+      return layout;
+    }
     if (!IsTitle(rows[i])) break;
   }
   return std::nullopt;
@@ -162,36 +175,41 @@ std::string DescribeAmbiguity(const std::vector<Layout>& layouts, const Source::
   return choice;
 }
 
+std::string_view CellOrEmpty(const Row& row, std::size_t column) {
+  return column < row.size() ? Trimmed(row[column]) : "";
+}
+
 // Returns the decoded base64 column if it is filled, and the plain column otherwise. Returns
 // nullopt if the base64 is invalid or the column is missing.
 std::optional<std::string> CellOf(const Row& row, std::size_t plain, std::size_t encoded) {
-  if (encoded < row.size() && !row[encoded].empty()) {
-    // The export puts an apostrophe before base64 that starts with +.
-    return DecodeBase64(std::string_view(row[encoded]).substr(row[encoded][0] == '\'' ? 1 : 0));
-  }
-  return plain < row.size() ? std::optional(row[plain]) : std::nullopt;
+  std::string_view digits = CellOrEmpty(row, encoded);
+  if (digits.empty()) return plain < row.size() ? std::optional(row[plain]) : std::nullopt;
+  const bool may_be_cut = digits.size() >= kMaxSpreadsheetCell;
+  // The export puts an apostrophe before base64 that resembles a formula or a number.
+  if (digits.starts_with('\'')) digits.remove_prefix(1);
+  if (may_be_cut && digits.size() % 4 != 0) return std::nullopt;
+  return DecodeBase64(digits);
 }
 
-// The export shows text that looks like a formula with added apostrophes, and has the exact bytes
-// in the base64 column. An edit of the shown text must not be lost. Spreadsheets may change line
-// ends.
+// Drops the apostrophes that the export adds, and what tools alter: line ends, the blanks before
+// them, and the blanks around the cell.
+std::string ComparableCell(std::string_view cell) {
+  std::string kept;
+  for (const char letter : cell) {
+    if (letter == '\r' || letter == '\n') {
+      kept.resize(kept.find_last_not_of(" \t") + 1);
+    } else if (letter != '\'') {
+      kept += letter;
+    }
+  }
+  return std::string(Trimmed(kept));
+}
+
+// The base64 column has the exact bytes, but an edit of the shown text must not be lost.
 bool DiffersFromBase64(const Row& row, std::size_t plain, std::size_t encoded,
                        const std::string& decoded) {
-  if (std::max(plain, encoded) >= row.size() || row[plain].empty() || row[encoded].empty()) {
-    return false;
-  }
-  const auto ignored = [](char letter) {
-    return letter == '\'' || letter == '\r' || letter == '\n';
-  };
-  std::string shown = row[plain];
-  std::string exact = decoded;
-  std::erase_if(shown, ignored);
-  std::erase_if(exact, ignored);
-  return shown != exact;
-}
-
-std::string_view CellOrEmpty(const Row& row, std::size_t column) {
-  return column < row.size() ? Trimmed(row[column]) : "";
+  return !CellOrEmpty(row, encoded).empty() && !CellOrEmpty(row, plain).empty() &&
+         ComparableCell(row[plain]) != ComparableCell(decoded);
 }
 
 // The error is the reason to skip the row.
@@ -209,9 +227,15 @@ Parsed<Record> ConvertRow(const Row& row, const Layout& layout) {
       DiffersFromBase64(row, layout.value, layout.value_base64, *value)) {
     return tl::make_unexpected("a cell differs from its base64 column: clear the outdated one");
   }
-  const auto ttl = ParseRecordTtl(CellOrEmpty(row, layout.ttl_ms), CellOrEmpty(row, layout.ttl));
-  if (!ttl) return tl::make_unexpected(ttl.error());
-  return Record{.key = *std::move(key), .value = *std::move(value), .ttl = *ttl};
+  return Record{.key = *std::move(key), .value = *std::move(value)};
+}
+
+std::vector<ExtraField> OtherCellsOf(const Row& row, const Layout& layout) {
+  std::vector<ExtraField> fields;
+  fields.reserve(layout.others.size());
+  for (const auto& [column, name] : layout.others)
+    fields.push_back({name, CellOrEmpty(row, column)});
+  return fields;
 }
 
 // Returns false if the import must stop.
@@ -227,6 +251,7 @@ bool AddRow(const Row& row, std::uint64_t line, const Layout& layout, RecordSink
     sink.Fail(line, DescribeInvalidUtf8(static_cast<unsigned char>(cell[invalid_at])));
     return false;
   }
+  if (!ApplyExtraFields(OtherCellsOf(row, layout), line, *record, sink)) return true;
   // An import cannot be resumed in the middle of a file with a header, because the header would be
   // lost.
   record->line = layout.header ? 0 : line;
@@ -236,6 +261,16 @@ bool AddRow(const Row& row, std::uint64_t line, const Layout& layout, RecordSink
 // Concatenated exports repeat it.
 bool IsExportHeader(const Row& row) {
   return std::ranges::equal(row, std::array{"key", "value", "key_base64", "value_base64"});
+}
+
+// The second last cell alone does not show that the last one is complete.
+bool HasEndMarkOfExport(const CsvReader& reader, const Source& source) {
+  return reader.last_quoted() || (reader.second_last_quoted() && !source.ended_inside_line());
+}
+
+// A CSV export has base64 columns, and may have a key that resembles such a mark.
+bool IsMarkOfLinesFormat(const Row& row, const Layout& layout) {
+  return layout.key_base64 == kNoColumn && WidthOf(row) == 1 && ParseLinesMark(row[0]).has_value();
 }
 
 void ReadRows(Source& source, RecordSink& sink, const Layout& layout) {
@@ -254,10 +289,15 @@ void ReadRows(Source& source, RecordSink& sink, const Layout& layout) {
         row.size() < layout.columns) {
       sink.marks().Begin();
     }
-    if (sink.marks().open() && reader.last_quoted() && row.size() >= layout.columns) {
+    if (sink.marks().open() && row.size() >= layout.columns && HasEndMarkOfExport(reader, source)) {
       sink.marks().End();
     }
     if (sink.marks().open() && source.ended_inside_line()) break;
+    if (IsMarkOfLinesFormat(row, layout)) {
+      return sink.Fail(line,
+                       "this is an export in the lines format, whose escapes a table does not "
+                       "have: save it with tabs between the cells, and use --format lines");
+    }
     if (number <= layout.preamble_rows || IsEmptyRow(row)) continue;
     if (!layout.header && number <= kMaxPreambleRows && HasBothColumnNames(row)) {
       return sink.Fail(line,

@@ -12,6 +12,7 @@ bool CsvReader::Next(std::vector<std::string>& cells) {
   while (terminator == separator_) {
     if (cells.size() == kMaxCells) failure_ = "a row has more than 1000 cells";
     if (!failure_.empty()) return false;
+    second_last_quoted_ = !cells.empty() && last_quoted_;
     terminator = ReadCell(cells.emplace_back());
     if (cells.size() == 1) first_quoted_ = last_quoted_;
   }

@@ -16,8 +16,9 @@ class CsvReader {
 
   // Reads the next row. Returns false at the end of the input or on an error.
   bool Next(std::vector<std::string>& cells);
-  // Whether the first and the last cell of that row were in quotes.
+  // Whether the first, the second last and the last cell of that row were in quotes.
   bool first_quoted() const { return first_quoted_; }
+  bool second_last_quoted() const { return second_last_quoted_; }
   bool last_quoted() const { return last_quoted_; }
   // The error if a row is malformed or too large, and empty otherwise.
   const std::string& failure() const { return failure_; }
@@ -39,6 +40,7 @@ class CsvReader {
   int separator_;
   bool padded_;
   bool first_quoted_ = false;
+  bool second_last_quoted_ = false;
   bool last_quoted_ = false;
   std::size_t row_bytes_ = 0;
   std::string failure_;

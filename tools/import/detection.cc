@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "client/common/parse.h"
+#include "tools/import/lines_marks.h"
 #include "tools/import/text.h"
 
 namespace quorate::tools {
@@ -273,7 +274,8 @@ std::optional<DetectedFormat> DetectByContent(const Source::Head& head) {
 
 Validation<> ValidateWholeInput(std::string_view text) {
   const bool blank = text.find_first_not_of(" \t\r\n") == std::string_view::npos;
-  if (blank && !text.ends_with(kJsonWithoutRecords)) {
+  // An export without records may have Windows line ends.
+  if (blank && !text.ends_with(kJsonWithoutRecords) && !text.ends_with(" \t \r\n")) {
     return tl::make_unexpected("is empty: check whether the command that produced it failed");
   }
   if (StartsFirstLineOfExport(text) && !text.ends_with('\n')) {
@@ -284,7 +286,7 @@ Validation<> ValidateWholeInput(std::string_view text) {
 
 Detection DetectFormat(const Source::Head& head, std::string_view path,
                        const FormatOptions& options) {
-  if (IsLinesExport(head)) return DetectedFormat{&kLinesFormat, "an export"};
+  if (FindLinesMark(head)) return DetectedFormat{&kLinesFormat, "an export"};
   const std::string extension = ExtensionOf(path);
   if (auto configuration = DetectConfiguration(head, extension)) return *configuration;
   const std::optional<DetectedFormat> found = DetectByContent(head);

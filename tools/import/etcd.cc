@@ -16,7 +16,7 @@ std::optional<Record> ConvertEtcd(const JsonObject& object, RecordSink& sink) {
   if (!value) return std::nullopt;
   sink.NoteEtcdRecord();
   Record record{.key = *std::move(key), .value = *std::move(value)};
-  if (!ApplyExpiry(object, "", record, sink)) return std::nullopt;
+  if (!ApplyOtherMembers(object, {}, record, sink)) return std::nullopt;
   return record;
 }
 

@@ -2,32 +2,53 @@
 // keys. Unlike the other formats, the tree is parsed in memory.
 #include <algorithm>
 #include <nlohmann/json.hpp>
+#include <utility>
 
+#include "base/json_text.h"
 #include "tools/import/json.h"
+#include "tools/import/text.h"
 
 namespace quorate::tools {
 namespace {
 
 using V2Node = nlohmann::json;
 
+// Sets the node's own TTL. Returns false, after reporting the reason, if it is not imported.
+bool ApplyV2Members(const V2Node& node, Record& record, RecordSink& sink) {
+  if (!node.is_object()) return true;
+  JsonObject others;
+  for (auto member = node.begin(); member != node.end(); ++member) {
+    const std::string& name = member.key();
+    if (name == "ttl" && member->is_number_integer()) {
+      record.ttl = std::chrono::seconds(std::max(member->get<std::int32_t>(), 1));
+    } else if (!member->is_null() && !IsOneOf(name, {"key", "value", "dir", "nodes"})) {
+      others.members[name] = {JsonValue::Kind::kOther,
+                              member->is_string() ? member->get<std::string>() : JsonText(*member),
+                              name};
+    }
+  }
+  return ApplyOtherMembers(others, {}, record, sink);
+}
+
 // A key expires with the first of its directories. Returns false if the import must stop.
-bool AddV2Node(const V2Node& node, std::chrono::seconds ttl, RecordSink& sink) {
+bool AddV2Node(const V2Node& node, std::chrono::milliseconds inherited, RecordSink& sink) {
   const auto member = [&](const char* name) -> const V2Node& {
     static const V2Node kMissing;
     return node.contains(name) ? node[name] : kMissing;
   };
-  if (member("ttl").is_number_integer()) {
-    const std::chrono::seconds own(std::max(member("ttl").get<std::int32_t>(), 1));
-    ttl = ttl.count() == 0 ? own : std::min(ttl, own);
+  Record record;
+  if (!ApplyV2Members(node, record, sink)) return true;
+  if (inherited.count() > 0 && (record.ttl.count() == 0 || inherited < record.ttl)) {
+    record.ttl = inherited;
   }
   if (member("nodes").is_array()) {
-    return std::ranges::all_of(member("nodes"),
-                               [&](const V2Node& child) { return AddV2Node(child, ttl, sink); });
+    return std::ranges::all_of(
+        member("nodes"), [&](const V2Node& child) { return AddV2Node(child, record.ttl, sink); });
   }
   if (member("key").is_string() && member("value").is_string()) {
-    return sink.Add({.key = member("key").get<std::string>(),
-                     .value = member("value").get<std::string>(),
-                     .ttl = ttl});
+    record.key = member("key").get<std::string>();
+    record.value = member("value").get<std::string>();
+    return sink.Add(std::move(record));
   }
   if (member("dir") != true) {
     sink.SkipInvalid(0, "an etcd v2 node has no key or no value");

@@ -6,8 +6,9 @@
 //   detection.h    chooses the format from the file's name and first lines
 //   record_sink.h  receives the parsed records and counts the skipped ones
 //   export_marks.h tells a complete export from a truncated one
-//   ttl.h          the TTL fields that several formats have
+//   extra_fields.h the fields and columns besides key and value (ttl.h parses those of expiry)
 //   lines.cc       the output of `scan` and `export`: key, tab, value, with escapes
+//   lines_marks.h  the marks of that format, which show how a tool has saved the file
 //   csv.cc         CSV and TSV (csv_reader.h splits the rows)
 //   debian.cc      Debian package indexes
 //   env.cc, properties.cc          .env files and Java properties
@@ -60,8 +61,6 @@ std::optional<std::string> DescribeUnsupportedFormat(std::string_view head);
 // Whether the input may be the output of `scan`: its keys are sorted, and not all of them are
 // quoted.
 bool LooksLikeScanOutput(const Source::Head& head);
-// Whether the input has a mark of an export in the `lines` format.
-bool IsLinesExport(const Source::Head& head);
 // Whether the input is valid as CSV with this separator.
 bool IsTableWith(const Source::Head& head, std::string_view separator);
 

@@ -212,7 +212,10 @@ bool Import::Write(Record record) {
 
 bool Import::Show(const Record& record) {
   constexpr std::uint64_t kShown = 20;
-  if (added_++ < kShown) std::cout << Escape(record.key) << '\t' << Escape(record.value) << '\n';
+  if (added_++ >= kShown) return true;
+  std::cout << Escape(record.key) << '\t' << Escape(record.value);
+  if (record.ttl.count() > 0) std::cout << kLinesTtl << record.ttl.count();
+  std::cout << '\n';
   return true;
 }
 
@@ -298,11 +301,11 @@ Command AddImport(Syntax app) {
       .NotInConfig();
   import
       .Flag("--dry-run", arguments->dry_run,
-            "Validate the input without writing, and print the first records in scan format")
+            "Validate the input without writing, and print the first records in scan format, with their TTLs")
       .NotInConfig();
   import
       .Flag("--omit-attached", arguments->omit_attached,
-            "Omit keys that have a lease or a session, which is the default. --omit-attached=false makes them permanent")
+            "Omit keys that have a session, or a lease but no TTL, which is the default. --omit-attached=false makes them permanent")
       .NotInConfig();
   import.Footer(
       "Puts are retried until they are known to be committed, however long an outage lasts. They are\n"
@@ -315,7 +318,7 @@ Command AddImport(Syntax app) {
       "  redis-dump -u 127.0.0.1:6379 | quorate import -\n"
       "  quorate import --prefix config/ .env\n"
       "  apt-cache dumpavail | quorate import --prefix debian/ -\n"
-      "  quorate scan user/ | quorate import --format lines --prefix copy/ -");
+      "  quorate export user/ | quorate import --prefix copy/ -");
   return {.syntax = import, .run = [arguments](const Settings& settings, Interrupt& interrupt) {
             return Import(settings, *arguments).Run(interrupt);
           }};

@@ -167,8 +167,22 @@ bool BeginsWithIncompleteRecord(const JsonLayout& layout, const Source::Head& he
   return second && DialectOf(*second) != nullptr;
 }
 
-void CountMarks(std::string_view ending, ExportMarks& marks) {
-  if (ending.ends_with(kJsonBegin) || ending == kJsonBeginAndEnd) marks.Begin();
+// Older exports have no checksum, so their first record never counts as edited.
+bool IsEditedFirstRecord(const JsonObject& object) {
+  const auto text = [&](const std::string& name) {
+    return object.Text(object.Has(name) ? name : name + "_base64");
+  };
+  const bool has_checksum = object.ending.find_first_not_of(" \t") == kJsonBeginMarkBytes - 1;
+  return has_checksum && object.ending != JsonBeginMark(text("key"), text("value"));
+}
+
+void CountMarks(const JsonObject& object, ExportMarks& marks) {
+  const std::string_view ending = object.ending;
+  if (ending.ends_with(kJsonBegin) && IsEditedFirstRecord(object)) {
+    marks.BeginWithEditedRecord();
+  } else if (ending.ends_with(kJsonBegin) || ending.ends_with(kJsonBeginAndEnd)) {
+    marks.Begin();
+  }
   if (ending.ends_with(kJsonEnd)) marks.End();
 }
 
@@ -177,7 +191,8 @@ bool AddObject(const JsonObject& object, const JsonDialect* dialect, bool by_lin
   if (!check.OnObject(object, *dialect)) return false;
   if (object.too_large) {
     sink.SkipInvalid(object.line,
-                     "the object is larger than 4 MiB, or has a member larger than 2 MiB");
+                     "the object is larger than 4 MiB, has more than 100 members, or has a member "
+                     "larger than 2 MiB");
     return true;
   }
   const auto expanded = dialect->from_member == nullptr || dialect->matches(object)
@@ -217,7 +232,7 @@ void ReadJson(Source& source, RecordSink& sink, const FormatOptions& options,
       layout.shape,
       {.on_object =
            [&](const JsonObject& object) {
-             CountMarks(object.ending, sink.marks());
+             CountMarks(object, sink.marks());
              const JsonDialect* chosen =
                  dialect != nullptr ? dialect : DialectOrPlain(object, options.guessed);
              return AddObject(object, chosen, layout.by_lines, check, sink);

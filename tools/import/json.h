@@ -1,6 +1,7 @@
 // Code that all JSON formats share. The formats differ only in the members of their objects.
 #pragma once
 
+#include <initializer_list>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -39,9 +40,10 @@ std::optional<std::string> DetectJson(const Source::Head& head, const JsonDialec
 
 // Converts the plain fields key and value, or their base64 forms, like JsonDialect::convert.
 std::optional<Record> ConvertKeyAndValue(const JsonObject& object, RecordSink& sink);
-// Handles the fields ttl_ms, attached and lease. `ttl` is as for ParseRecordTtl(). Returns false,
-// after reporting the reason, if the record is not imported.
-bool ApplyExpiry(const JsonObject& object, std::string_view ttl, Record& record, RecordSink& sink);
+// Calls ApplyExtraFields() for the members other than key, value and those that the dialect
+// `reads`.
+bool ApplyOtherMembers(const JsonObject& object, std::initializer_list<std::string_view> reads,
+                       Record& record, RecordSink& sink);
 
 // Whether the object is a response of etcd's v2 API, or a directory in one.
 bool IsEtcdV2(const JsonObject& object);

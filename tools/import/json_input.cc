@@ -55,6 +55,14 @@ void JsonInput::DecodeString() {
   token_bytes_ = hidden_.size();
 }
 
+std::string JsonInput::recent() const {
+  std::string bytes;
+  for (std::size_t back = kJsonBeginMarkBytes; back > 0; --back) {
+    bytes += recent_[(advanced_ - back) % recent_.size()];
+  }
+  return bytes;
+}
+
 std::string JsonInput::Take(std::string& parsed) {
   return std::move(hidden_.empty() ? parsed : decoded_);
 }

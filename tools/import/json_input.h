@@ -2,11 +2,13 @@
 #pragma once
 
 #include <array>
+#include <bit>
 #include <cstddef>
 #include <iterator>
 #include <string>
 #include <string_view>
 
+#include "tools/import/export_marks.h"
 #include "tools/import/source.h"
 
 namespace quorate::tools {
@@ -32,15 +34,15 @@ class JsonInput {
   void Advance() {
     const int byte = source_->Get();
     ++token_bytes_;
-    recent_ = {recent_[1], recent_[2], recent_[3], static_cast<char>(byte)};
+    recent_[advanced_++ % recent_.size()] = static_cast<char>(byte);
     if (byte == '"' && !escaped_) {
       token_bytes_ = 0;
       in_string_ = !in_string_;
     }
     escaped_ = byte == '\\' && !escaped_;
   }
-  // The last bytes that the parser has read.
-  std::string_view recent() const { return {recent_.data(), recent_.size()}; }
+  // The last bytes that the parser has read, as many as a mark of an export can have.
+  std::string recent() const;
   bool too_long() const { return token_bytes_ > kMaxTokenBytes; }
 
   // Returns the content of the string that the parser has just reported as `parsed`.
@@ -57,7 +59,8 @@ class JsonInput {
   bool one_line_ = false;
   bool escaped_ = false;
   bool in_string_ = false;
-  std::array<char, 4> recent_{};
+  std::array<char, std::bit_ceil(kJsonBeginMarkBytes)> recent_{};  // a ring
+  std::size_t advanced_ = 0;
   std::size_t token_bytes_ = 0;  // since the last quote
   // The last string as it was written, without its quotes. Empty if the parser has read it.
   std::string hidden_;

@@ -1,8 +1,11 @@
-// Converts the plain JSON objects that `quorate export` writes: key, value and ttl_ms.
+// Converts the plain JSON objects that `quorate export` writes: key, value, ttl_ms and lease.
+#include <vector>
+
 #include "src/format/base64.h"
 #include "src/format/escape.h"
+#include "tools/import/extra_fields.h"
 #include "tools/import/json.h"
-#include "tools/import/ttl.h"
+#include "tools/import/text.h"
 
 namespace quorate::tools {
 namespace {
@@ -45,27 +48,25 @@ std::optional<Record> ConvertKeyAndValue(const JsonObject& object, RecordSink& s
   return Record{.key = *std::move(key), .value = *std::move(value)};
 }
 
-bool ApplyExpiry(const JsonObject& object, std::string_view ttl, Record& record, RecordSink& sink) {
-  const auto parsed = ParseRecordTtl(object.Text("ttl_ms"), ttl);
-  if (!parsed) {
-    sink.SkipInvalid(object.line, parsed.error());
-    return false;
+bool ApplyOtherMembers(const JsonObject& object, std::initializer_list<std::string_view> reads,
+                       Record& record, RecordSink& sink) {
+  std::vector<ExtraField> fields;
+  for (const auto& [name, value] : object.members) {
+    const bool is_read = IsOneOf(name, {"key", "value"}) || IsOneOf(name, reads);
+    if (!is_read && value.kind != JsonValue::Kind::kNull)
+      fields.push_back({value.name, value.text});
   }
-  record.ttl = *parsed;
-  if (object.Text("attached") == "true") return sink.KeepAttached("had a session");
-  // Programs write the id in decimal or in hexadecimal, and jq may write it with an exponent.
-  const std::string_view lease = object.Text("lease");
-  const bool leased = lease.find_first_not_of("0x") != std::string_view::npos &&
-                      lease.find_first_not_of("0123456789abcdefx.+-") == std::string_view::npos;
-  return !leased || sink.KeepAttached("had a lease");
+  return ApplyExtraFields(fields, object.line, record, sink);
 }
 
 namespace {
 
 std::optional<Record> ConvertPlain(const JsonObject& object, RecordSink& sink) {
   auto record = ConvertKeyAndValue(object, sink);
-  return record && ApplyExpiry(object, object.Text("ttl"), *record, sink) ? std::move(record)
-                                                                          : std::nullopt;
+  if (!record || !ApplyOtherMembers(object, {"key_base64", "value_base64"}, *record, sink)) {
+    return std::nullopt;
+  }
+  return record;
 }
 
 }  // namespace

@@ -198,8 +198,10 @@ class JsonStreamReader::Events {
       return handlers_.on_object(std::move(record));
     }
     object_bytes_ += value.text.size();
-    object_.too_large = object_.too_large || object_bytes_ > 2 * kMaxMemberBytes;
-    if (!object_.too_large && object_.members.size() < kMaxMembers) {
+    object_.too_large = object_.too_large || object_bytes_ > 2 * kMaxMemberBytes ||
+                        object_.members.size() == kMaxMembers;
+    if (!object_.too_large) {
+      value.name = name_;
       object_.members[AsciiLowerCase(std::move(name_))] = std::move(value);
     }
     return true;

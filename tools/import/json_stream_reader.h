@@ -17,6 +17,7 @@ struct JsonValue {
   enum class Kind { kNull, kString, kOther };
   Kind kind = Kind::kNull;
   std::string text{};  // the content of a string, or the JSON text of any other value
+  std::string name{};  // of a record's member, in its original case
 
   // Returns nullopt unless all of the text is a number.
   std::optional<double> AsNumber() const;
@@ -27,7 +28,7 @@ struct JsonObject {
   std::map<std::string, JsonValue> members{};  // by lower-case name
   std::uint64_t line = 0;
   bool too_large = false;  // a size limit was exceeded, so members may be incomplete
-  std::string ending{};    // its last four bytes as they were written, if it is on one line
+  std::string ending{};    // its last bytes as they were written, if it is on one line
 
   // Returns null if there is no such member.
   const JsonValue* Find(const std::string& name) const;

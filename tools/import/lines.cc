@@ -1,34 +1,23 @@
 // Reads the output of `scan` and `export`: key, tab, value. An export adds its marks and the TTLs.
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "client/common/validation.h"
 #include "src/format/escape.h"
+#include "tools/import/extra_fields.h"
 #include "tools/import/format.h"
+#include "tools/import/lines_marks.h"
 #include "tools/import/text.h"
-#include "tools/import/ttl.h"
 
 namespace quorate::tools {
 namespace {
 
-bool IsBlankLine(std::string_view line) {
-  return line.find_first_not_of(" \t") == std::string_view::npos;
-}
-
-// Returns the line of a mark as ReadLine() does.
-std::string_view MarkLine(std::string_view mark) {
-  return mark.substr(0, mark.size() - 1);
-}
-
-bool IsMarkLine(std::string_view line, std::string_view mark) {
-  return Trimmed(line) == MarkLine(mark) && line.find('\t') == std::string_view::npos;
-}
-
-// Removes the TTL from the text after the key, and returns its number.
-std::string_view TakeTtlField(std::string_view& value) {
-  const std::size_t at = value.find(kLinesTtl);
+// Removes the field that starts with `label` from the end of `text`, and returns its content.
+std::string_view TakeLabelledField(std::string_view& text, std::string_view label) {
+  const std::size_t at = text.find(label);
   if (at == std::string_view::npos) return "";
-  return std::exchange(value, value.substr(0, at)).substr(at + kLinesTtl.size());
+  return std::exchange(text, text.substr(0, at)).substr(at + label.size());
 }
 
 bool IsInQuotes(std::string_view field) {
@@ -157,11 +146,11 @@ bool AddLine(const std::string& line, std::uint64_t number, bool guessed, bool f
   }
   const std::string_view key = std::string_view(line).substr(0, tab);
   std::string_view value = std::string_view(line).substr(tab + 1);
-  const auto ttl = ParseRecordTtl(TakeTtlField(value));
-  if (!ttl) {
-    sink.SkipInvalid(number, ttl.error());
-    return true;
-  }
+  std::string_view ttl = TakeLabelledField(value, kLinesTtl);
+  const std::string_view lease = TakeLabelledField(ttl, kLinesLease);
+  const std::array fields = {ExtraField{"ttl_ms", ttl}, ExtraField{"lease", lease}};
+  Record record{.key = Unescape(key), .value = Unescape(value), .line = number};
+  if (!ApplyExtraFields(fields, number, record, sink)) return true;
   if (guessed) {
     if (const auto valid = ValidateUnambiguous(key, value, from_scan); !valid) {
       sink.Fail(number, valid.error());
@@ -169,25 +158,43 @@ bool AddLine(const std::string& line, std::uint64_t number, bool guessed, bool f
     }
   }
   WarnOfDoubtfulLine(line, number, guessed, sink);
-  return sink.Add({.key = Unescape(key), .value = Unescape(value), .line = number, .ttl = *ttl});
+  return sink.Add(std::move(record));
+}
+
+// Within an export that no spreadsheet has saved, a line with a tab is a record. Exports have
+// always escaped a key that starts like the end mark, but older ones no other.
+std::optional<LinesMark> MarkOfLine(std::string_view line, bool in_plain_export) {
+  const bool is_record =
+      in_plain_export && line.contains('\t') && !line.starts_with(MarkLine(kLinesEnd));
+  return is_record ? std::nullopt : ParseLinesMark(line);
+}
+
+// A line is cut short by the end of the input, or by the next export.
+bool IsLineCutShort(std::string_view line, const std::optional<LinesMark>& mark,
+                    const Source& source) {
+  if (mark) return mark->begins && source.ended_inside_line();
+  return source.ended_inside_line() || line.ends_with(MarkLine(kLinesBegin));
 }
 
 void ReadLines(Source& source, RecordSink& sink, const FormatOptions& options) {
-  const bool exported = IsLinesExport(source.LookAhead());
-  const bool from_scan = options.guessed && (exported || LooksLikeScanOutput(source.LookAhead()));
-  if (options.guessed && !exported && !CheckFirstLine(source.LookAhead(), from_scan, sink)) return;
+  std::optional<LinesMark> nearest = FindLinesMark(source.LookAhead());
+  const bool from_scan = options.guessed && (nearest || LooksLikeScanOutput(source.LookAhead()));
+  if (options.guessed && !nearest && !CheckFirstLine(source.LookAhead(), from_scan, sink)) return;
   std::string line;
   for (std::uint64_t number = source.line(); source.ReadLine(line); number = source.line()) {
-    // A line is cut short by the end of the input, or by the next export.
-    if (sink.marks().open() &&
-        ((source.ended_inside_line() && !IsMarkLine(line, kLinesEnd)) ||
-         (line.ends_with(MarkLine(kLinesBegin)) && !IsMarkLine(line, kLinesBegin))))
-      break;
-    if (IsMarkLine(line, kLinesBegin)) {
-      sink.marks().Begin();
-    } else if (IsMarkLine(line, kLinesEnd)) {
-      sink.marks().End();
-    } else if (!IsBlankLine(line) && !AddLine(line, number, options.guessed, from_scan, sink)) {
+    const bool in_table = nearest && nearest->in_table;
+    const std::optional<LinesMark> mark = MarkOfLine(line, sink.marks().open() && !in_table);
+    if (sink.marks().open() && IsLineCutShort(line, mark, source)) break;
+    if (mark) {
+      nearest = mark;
+      mark->begins ? sink.marks().Begin() : sink.marks().End();
+      continue;
+    }
+    if (nearest) RestoreExportedLine(*nearest, line);
+    if (IsBlankLine(line)) continue;
+    if (in_table && line.size() >= kMaxSpreadsheetCell) {
+      sink.SkipInvalid(number, "a spreadsheet may have cut this long value: import the original");
+    } else if (!AddLine(line, number, options.guessed, from_scan, sink)) {
       return;
     }
   }
@@ -195,18 +202,6 @@ void ReadLines(Source& source, RecordSink& sink, const FormatOptions& options) {
 }
 
 }  // namespace
-
-// After `sort` or `tail`, the first line is not a mark. But a value in another format may hold one.
-bool IsLinesExport(const Source::Head& head) {
-  Source source(head.text);
-  for (std::string line; source.ReadLine(line);) {
-    if (IsMarkLine(line, kLinesBegin) || IsMarkLine(line, kLinesEnd)) return true;
-    if (!IsBlankLine(line) &&
-        (line.find('\t') == std::string::npos || AsciiLowerCase(line) == "key\tvalue"))
-      return false;
-  }
-  return false;
-}
 
 bool LooksLikeScanOutput(const Source::Head& head) {
   Source source(head.text);

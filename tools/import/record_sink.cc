@@ -11,6 +11,7 @@ namespace quorate::tools {
 namespace {
 
 constexpr std::size_t kDuplicateTableSlots = std::size_t{1} << 20;
+constexpr std::size_t kMaxIgnoredFields = 100;
 
 std::string AtLine(std::uint64_t line, const std::string& what) {
   return line == 0 ? what : "line " + std::to_string(line) + ": " + what;
@@ -62,6 +63,13 @@ bool RecordSink::KeepAttached(const std::string& what) {
   return !omit_attached_;
 }
 
+void RecordSink::NoteIgnoredField(std::string_view name) {
+  name = name.substr(0, 100);
+  if (ignored_fields_.size() <= kMaxIgnoredFields && !ignored_fields_.contains(name)) {
+    ignored_fields_.emplace(name);
+  }
+}
+
 void RecordSink::Warn(std::uint64_t line, const std::string& what) {
   if (warning_.empty()) warning_ = AtLine(line, what);
 }
@@ -101,6 +109,14 @@ std::vector<std::string> RecordSink::DescribeLosses() const {
                   Escape(first_duplicate_) + (duplicates_ > 1 ? ", ...)" : ")"));
   }
   return all;
+}
+
+std::vector<std::string> RecordSink::IgnoredFields() const {
+  std::vector<std::string> names;
+  names.reserve(ignored_fields_.size());
+  for (const std::string& name : ignored_fields_) names.push_back(Escape(name));
+  if (names.size() > kMaxIgnoredFields) names.back() = "...";
+  return names;
 }
 
 }  // namespace quorate::tools

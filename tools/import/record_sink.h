@@ -4,6 +4,7 @@
 #include <cstdint>
 #include <functional>
 #include <map>
+#include <set>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -40,6 +41,7 @@ class RecordSink {
   // Counts a record that its source would have deleted with a lease or a session, and returns
   // whether to import it. `what` is as for CountLoss().
   bool KeepAttached(const std::string& what);
+  void NoteIgnoredField(std::string_view name);
   void NoteEtcdRecord() { from_etcd_ = true; }
   // Keeps only the first warning.
   void Warn(std::uint64_t line, const std::string& what);
@@ -66,6 +68,8 @@ class RecordSink {
   std::string RevisionWarning() const;
   // One sentence for each kind of loss, such as "2 records had flags".
   std::vector<std::string> DescribeLosses() const;
+  // The escaped names of the ignored fields and columns. If there are too many, the last is "...".
+  std::vector<std::string> IgnoredFields() const;
 
  private:
   bool IsDuplicate(const std::string& key);
@@ -81,6 +85,7 @@ class RecordSink {
   std::string failure_;
   std::string warning_;
   std::map<std::string, std::uint64_t> losses_;
+  std::set<std::string, std::less<>> ignored_fields_;
   // A direct-mapped table of key hashes. A collision overwrites the slot, so a duplicate key is
   // likely to be missed only if very many keys lie between its occurrences.
   std::vector<std::uint64_t> seen_;

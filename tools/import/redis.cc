@@ -3,9 +3,9 @@
 #include <chrono>
 
 #include "src/format/base64.h"
-#include "tools/common/settings.h"
 #include "tools/import/json.h"
 #include "tools/import/text.h"
+#include "tools/import/ttl.h"
 
 namespace quorate::tools {
 namespace {
@@ -41,24 +41,16 @@ bool ApplyRedisTtl(const JsonObject& object, Record& record, RecordSink& sink) {
     return false;
   }
   if (*ttl < 0 && *ttl != kKeyIsGone) return true;
-  std::chrono::duration<double> left(*ttl);
+  if (*ttl == 0) {
+    sink.CountLoss("had a TTL of 0, which Redis reports in a key's last 500 ms, and will expire");
+    record.ttl = std::chrono::milliseconds(500);
+    return true;
+  }
+  FractionalSeconds left(*ttl);
   if (*ttl >= kEarliestExpiryTime) {
     left = left / 1000 - std::chrono::system_clock::now().time_since_epoch();
   }
-  if (left.count() < 0) {
-    sink.CountLoss("had already expired, and will not be imported");
-    return false;
-  }
-  if (left > kLongestTtl) {
-    sink.CountLoss("had a TTL of over ten years, which is shortened to ten years");
-    record.ttl = kLongestTtl;
-  } else if (left.count() == 0) {
-    sink.CountLoss("had a TTL of 0, which Redis reports in a key's last 500 ms, and will expire");
-    record.ttl = std::chrono::milliseconds(500);
-  } else {
-    record.ttl = std::chrono::ceil<std::chrono::milliseconds>(left);
-  }
-  return true;
+  return SetTimeLeft(left, record, sink);
 }
 
 // `redis-dump -b` writes base64 without marking it. The only sign is that "size" is the decoded
@@ -77,9 +69,12 @@ std::optional<Record> ConvertRedis(const JsonObject& object, RecordSink& sink) {
     return std::nullopt;
   }
   auto record = ConvertKeyAndValue(object, sink);
-  if (!record || !ApplyExpiry(object, "", *record, sink)) return std::nullopt;
+  if (!record || !ApplyRedisTtl(object, *record, sink) ||
+      !ApplyOtherMembers(object, {"key_base64", "value_base64", "type", "ttl", "size", "db"},
+                         *record, sink)) {
+    return std::nullopt;
+  }
   DecodeIfBase64(object, record->value);
-  if (!ApplyRedisTtl(object, *record, sink)) return std::nullopt;
   const std::int64_t database = object.Number("db");
   if (object.Has("db") && !sink.databases().Add(database, record->key)) {
     sink.SkipUnsupported("from database " + std::to_string(database) +

@@ -45,6 +45,7 @@ void PrintJsonReport(const Settings& settings, const ImportReport& report) {
   Json json;
   json["written"] = result.written;
   json["bytes"] = result.bytes;
+  json["spared"] = result.spared;
   json["resent"] = result.resent;
   json["refused"] = result.refused;
   json["unknown"] = result.unknown;
@@ -54,6 +55,7 @@ void PrintJsonReport(const Settings& settings, const ImportReport& report) {
   json["interrupted"] = interrupted;
   json["format"] = format;
   json["not_carried_over"] = sink.DescribeLosses();
+  json["ignored_fields"] = sink.IgnoredFields();
   json["first_problem"] = sink.first_invalid().empty() ? Json() : Json(sink.first_invalid());
   std::string warning;
   for (const std::string& one :
@@ -68,6 +70,11 @@ void PrintJsonReport(const Settings& settings, const ImportReport& report) {
 
 void PrintProblems(const RecordSink& sink) {
   for (const std::string& loss : sink.DescribeLosses()) PrintError(loss);
+  std::string ignored;
+  for (const std::string& name : sink.IgnoredFields()) {
+    ignored.append(ignored.empty() ? "" : ", ").append(name);
+  }
+  if (!ignored.empty()) PrintError("ignored fields or columns: " + ignored);
   if (!sink.RevisionWarning().empty()) PrintError("warning: " + sink.RevisionWarning());
   if (!sink.first_invalid().empty()) {
     PrintError(
@@ -89,6 +96,10 @@ void PrintReport(const ImportReport& report) {
   std::cerr << '\n';
   if (result.resume_line) {
     PrintError("the import stopped early: " + ResumeAdvice(report, *result.resume_line));
+  }
+  if (result.spared > 0) {
+    PrintError(Grouped(result.spared) + (result.spared == 1 ? " key has" : " keys have") +
+               " a lease in this cluster, and stayed unchanged");
   }
   if (result.refused > 0) PrintError(Grouped(result.refused) + " records were not written");
   if (result.unknown > 0) {

@@ -10,6 +10,9 @@
 
 namespace quorate::tools {
 
+// In characters. Excel cuts a longer cell, and LibreOffice one of twice that length.
+inline constexpr std::size_t kMaxSpreadsheetCell = 32'767;
+
 inline std::string AsciiLowerCase(std::string text) {
   for (char& letter : text) {
     if (letter >= 'A' && letter <= 'Z') letter = static_cast<char>(letter + 32);

@@ -121,6 +121,19 @@ TEST(ImportBatches, TheImportResumesAtTheDeniedRecord) {
   EXPECT_EQ(import.Finish().resume_line, 5u);
 }
 
+TEST(ImportBatches, AUserWhoMayNotCompareLeasesImportsTheOtherRecords) {
+  // The key of a nested transaction appears as an empty one.
+  HeldImport import(RejectKey("", wire::DENIED));
+  import.Add(3);
+  EXPECT_TRUE(import.writer.Add(
+      {.key = "k", .value = "v", .ttl = std::chrono::milliseconds(5000), .leased = true}));
+  import.Add(3);
+  const BulkResult result = import.Finish();
+  EXPECT_EQ(result.written, 6u);
+  EXPECT_EQ(result.refused, 1u);
+  EXPECT_FALSE(result.resume_line);
+}
+
 TEST(ImportBatches, AFailedBatchIsSentAgain) {
   HeldImport import([failed = false](const Keys& keys, auto& session, auto& request) mutable {
     if (keys.size() == 1 || std::exchange(failed, true)) return false;

@@ -22,6 +22,8 @@ struct ImportResult {
   std::string failure{};
   std::string doubt{};
   std::vector<std::string> losses{};
+  std::vector<std::string> ignored{};
+  std::vector<std::string> leased{};  // the keys with Record::leased
 };
 
 // An empty `format` is detected.
@@ -36,6 +38,7 @@ inline ImportResult Read(const std::string& text, std::string_view format = {},
     reading.records.emplace_back(record.key, record.value);
     reading.lines.push_back(record.line);
     reading.ttls.push_back(record.ttl.count());
+    if (record.leased) reading.leased.push_back(record.key);
     return true;
   });
   const Format* chosen = format.empty() ? nullptr : FindFormat(format);
@@ -51,6 +54,7 @@ inline ImportResult Read(const std::string& text, std::string_view format = {},
   reading.failure = sink.failure();
   reading.doubt = sink.warning();
   reading.losses = sink.DescribeLosses();
+  reading.ignored = sink.IgnoredFields();
   return reading;
 }
 
