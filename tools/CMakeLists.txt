@@ -17,7 +17,7 @@ quorate_library(quorate_tools
   common/replaced_file.cc common/settings.cc common/status_line.cc
   doctor/bundle.cc doctor/doctor.cc
   export/ambiguity.cc export/consul_limits.cc export/export.cc export/record_writer.cc export/salvage_reader.cc
-  export/spreadsheet.cc
+  export/cell_escapes.cc export/lease_times.cc export/spreadsheet.cc
   import/consul.cc import/csv.cc import/csv_reader.cc import/debian.cc import/detection.cc import/dump_check.cc import/env.cc
   import/etcd.cc import/etcd_v2.cc import/format.cc import/import.cc import/json.cc import/json_input.cc import/json_plain.cc
   import/json_stream_reader.cc import/lines.cc import/merged_databases.cc

@@ -63,6 +63,10 @@ std::string UnescapeArgument(std::string word) {
   return word;
 }
 
+bool Argument::given() const {
+  return option_->count() > 0;
+}
+
 Argument Argument::Required() const {
   return Argument(option_->required());
 }

@@ -37,6 +37,7 @@ class Argument {
   Argument Excludes(Argument other) const;
   Argument Excludes(const std::string& flag) const;
   Argument SeparatedBy(char delimiter) const;  // One word holds several values.
+  bool given() const;                          // Whether parsing has set it.
 
   // Help shows the variable's current value, or `text`, as the default.
   Argument ShowDefault() const;

@@ -33,7 +33,7 @@ class OneNode(Programs):
         self.program(
             "quorate-convert",
             f"{directory}/snapshot.db {directory}/backup --force --verbose --cluster-id 7 --json"
-            " --accept-corrupt-alarm --accept-missing-writes",
+            " --accept-corrupt-alarm --accept-missing-writes --accept-v2-loss",
             fields="backup bytes cluster revision term floor changes keys leases users roles access_control"
             " abort_bump warnings problems error",
         )
@@ -42,7 +42,7 @@ class OneNode(Programs):
         self.quorate("put saved v")
         self.quorate("export saved --skip-damaged --omit-attached --drop-ttls", says="\nsaved\tv\n")
         summary = self.cluster.quorate("--json", "export", "--skip-damaged")[2].decode()
-        self.check_fields(summary, "node index confirmed omitted_entries lost_ranges written")
+        self.check_fields(summary, "node index confirmed omitted_entries lost_ranges written leases_as_ttls")
         self.quorate("export --help", says="9 --skip-damaged")
 
     def test_inspect(self):

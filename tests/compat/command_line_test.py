@@ -317,6 +317,10 @@ class ThreeNodes(Programs):
             says="had a lease",
         )
 
+    def test_an_import_reports_spared_keys_and_ignored_fields(self):
+        """Added in release 0.23.0."""
+        self.quorate("--json import -", stdin='{"key":"noted","value":"1","note":2}', fields="spared ignored_fields")
+
     def test_elections(self):
         self.quorate("elect e a --ttl 5s --wait 1s -- sh -c 'exit 7'", 7)
         self.quorate(f"elect e a -- {BIN / 'quorate'} elect e b --wait 0s", COMPARE_FAILED)

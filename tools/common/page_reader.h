@@ -23,6 +23,8 @@ class PageReader {
   std::uint64_t count() const { return count_; }
   // Of the page that Next() has returned. Empty without -v and --json.
   const std::string& request_id() const { return request_id_; }
+  // For further reads about the keys of a page.
+  Client& client() { return client_; }
 
  private:
   Result<ScanPage> ReadFirstPage();

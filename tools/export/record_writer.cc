@@ -7,13 +7,13 @@
 #include <utility>
 
 #include "client/common/etcd_limits.h"
-#include "client/common/hex.h"
 #include "src/flags/text_file.h"
 #include "src/format/base64.h"
 #include "src/format/escape.h"
 #include "src/format/line.h"
 #include "tools/common/output.h"
 #include "tools/export/ambiguity.h"
+#include "tools/export/cell_escapes.h"
 #include "tools/export/consul_limits.h"
 #include "tools/export/spreadsheet.h"
 #include "tools/import/export_marks.h"
@@ -21,8 +21,10 @@
 namespace quorate::tools {
 namespace {
 
-bool IsAllUtf8(std::string_view bytes) {
-  return FindInvalidUtf8(bytes) == std::string_view::npos;
+// Returns the text of the member that AddBytes() writes.
+std::string JsonMemberText(std::string_view bytes) {
+  return FindInvalidUtf8(bytes) == std::string_view::npos ? std::string(bytes)
+                                                          : EncodeBase64(bytes);
 }
 
 // Inserts `prefix` before each double quote.
@@ -45,26 +47,24 @@ class LineWriter : public RecordWriter {
   explicit LineWriter(std::ostream& out) : out_(out) { out_ << kLinesBegin; }
   Validation<> Add(const Item& item) override {
     line_.clear();
-    AppendEscapedRecord(line_, item.key, item.value);
-    // The import would take these for a blank line, for an end mark if the input stops before the
-    // tab, and for a line that the next export cuts short.
-    if (line_.find_first_not_of(" \t\n") == std::string::npos) EscapeByteAt(0);
-    if (line_.starts_with(kLinesEnd.substr(0, kLinesEnd.size() - 1))) EscapeByteAt(0);
-    if (line_.ends_with(kLinesBegin)) EscapeByteAt(line_.size() - kLinesBegin.size());
+    AppendLinesField(line_, item.key);
+    line_ += '\t';
+    AppendLinesField(line_, item.value);
     if (item.ttl) {
-      line_.insert(line_.size() - 1,
-                   std::string(kLinesTtl) + std::to_string(ExportedTtl(*item.ttl).count()));
+      line_.append(kLinesTtl).append(std::to_string(ExportedTtl(*item.ttl).count()));
+      if (item.lease != 0) line_.append(kLinesLease).append(std::to_string(item.lease));
+    } else if (item.value.empty()) {
+      line_.append(kLinesTtl).append("0");  // an editor would remove a tab at the end of the line
     }
+    line_ += '\n';
+    // The import would take this for a line that the next export cuts short.
+    if (line_.ends_with(kLinesBegin)) line_.replace(line_.size() - kLinesBegin.size(), 1, "\\x23");
     out_ << line_;
     return {};
   }
   void Finish() override { out_ << kLinesEnd; }
 
  private:
-  void EscapeByteAt(std::size_t at) {
-    line_.replace(at, 1, "\\x" + FormatHex(static_cast<unsigned char>(line_[at]), 2));
-  }
-
   std::ostream& out_;
   std::string line_;
 };
@@ -74,12 +74,17 @@ class JsonLineWriter : public RecordWriter {
  public:
   explicit JsonLineWriter(std::ostream& out) : out_(out) {}
   Validation<> Add(const Item& item) override {
-    if (!line_.empty()) Write(std::exchange(first_, false) ? kJsonBegin : "}");
+    if (line_.empty()) {
+      ending_ = JsonBeginMark(JsonMemberText(item.key), JsonMemberText(item.value));
+    } else {
+      Write(std::exchange(ending_, "}"));
+    }
     line_.clear();
     JsonLine json(std::move(line_));
     AddBytes(json, "key", item.key);
     AddBytes(json, "value", item.value);
     if (item.ttl) AddTtl(json, ExportedTtl(*item.ttl));
+    if (item.ttl && item.lease != 0) json["lease"] = std::to_string(item.lease);
     if (!item.ttl && ambiguity_.CheckPlain(item.key, item.value)) json["ttl_ms"] = 0;
     line_ = std::move(json).Finish();
     return {};
@@ -88,7 +93,7 @@ class JsonLineWriter : public RecordWriter {
     if (line_.empty()) {
       out_ << kJsonWithoutRecords;
     } else {
-      Write(first_ ? kJsonBeginAndEnd : kJsonEnd);
+      Write(ending_ == "}" ? kJsonEnd : kJsonBeginAndEnd);
     }
   }
 
@@ -97,47 +102,41 @@ class JsonLineWriter : public RecordWriter {
 
   std::ostream& out_;
   std::string line_;
-  bool first_ = true;
+  std::string ending_;  // of that line, unless it is the last
   EncodingAmbiguity ambiguity_;
 };
 
-// The key and value columns are safe to open in a spreadsheet. If a cell there is not the exact
-// data, the base64 column has it, so the import never has to remove an escape.
+// If a cell in the key or value column is not the exact data, or may not stay so, the base64 column
+// has it. The import therefore never has to remove an escape.
 class CsvWriter : public RecordWriter {
  public:
   explicit CsvWriter(std::ostream& out) : out_(out) {}
   Validation<> Add(const Item& item) override {
     // A negative key is escaped too: with another separator, it starts a cell with the whole row.
-    const std::string key = Shown(item.key);
-    const std::string value = IsNegativeNumber(item.value) ? item.value : Shown(item.value);
-    // The import ignores a row that has only spaces.
-    const bool exact_key = key == item.key && key.find_first_not_of(' ') != std::string::npos;
-    if (last_cell_) {
-      out_ << *last_cell_ << '\n';
+    CsvCells key = MakeCsvCells(item.key);
+    CsvCells value =
+        IsPlainInteger(item.value) ? CsvCells{.shown = item.value} : MakeCsvCells(item.value);
+    if (held_) {
+      out_ << held_->first << ',' << held_->second << '\n';
     } else {
       out_ << kCsvBegin;
     }
-    Quote(key);
+    Quote(key.shown);
     out_ << ',';
-    Quote(value);
-    out_ << ',' << (exact_key ? "" : Encoded(item.key)) << ',';
-    last_cell_ = value == item.value ? "" : Encoded(item.value);
+    Quote(value.shown);
+    out_ << ',';
+    held_.emplace(std::move(key.base64), std::move(value.base64));
     return {};
   }
   void Finish() override {
-    if (last_cell_) {
-      out_ << '"' << *last_cell_ << "\"\n";
+    if (held_) {
+      out_ << '"' << held_->first << "\",\"" << held_->second << "\"\n";
     } else {
       out_ << kCsvWithoutRecords;
     }
   }
 
  private:
-  static std::string Shown(std::string_view bytes) {
-    return IsAllUtf8(bytes) ? EscapeFormulas(bytes) : "";
-  }
-  // Base64 can start with +.
-  static std::string Encoded(std::string_view bytes) { return EscapeFormulas(EncodeBase64(bytes)); }
   void Quote(std::string_view cell) {
     if (FindAnyOf(cell, ",;\t\"\r\n ") == std::string_view::npos) {
       out_ << cell;
@@ -147,7 +146,8 @@ class CsvWriter : public RecordWriter {
   }
 
   std::ostream& out_;
-  std::optional<std::string> last_cell_;  // held back until it is known whether its row is the last
+  // The base64 cells are held back until it is known whether their row is the last.
+  std::optional<std::pair<std::string, std::string>> held_;
 };
 
 // The format of `consul kv export`.
@@ -238,8 +238,8 @@ const std::vector<ExportFormat>& ExportFormats() {
        "TTL",
        MakeWriter<JsonLineWriter>, true},
       {"csv",
-       "CSV for spreadsheets, with base64 columns for data that is not UTF-8 or looks like a "
-       "formula",
+       "CSV for spreadsheets, with base64 columns for binary data and for text that a spreadsheet "
+       "would alter",
        MakeWriter<CsvWriter>},
       {"consul", "input for consul kv import", MakeWriter<ConsulWriter>},
       {"etcd", "a shell script of etcdctl txn commands", MakeWriter<EtcdWriter>},

@@ -19,7 +19,8 @@ namespace quorate::tools {
 class RecordWriter {
  public:
   virtual ~RecordWriter() = default;
-  // Fails with the reason, and writes nothing, if the format cannot represent the item.
+  // Fails with the reason, and writes nothing, if the format cannot represent the item. A lease
+  // is written only together with a TTL.
   virtual Validation<> Add(const Item& item) = 0;
   // Called once after the last item, unless the export has failed. The output is recognizably
   // incomplete without it.

@@ -85,6 +85,16 @@ Result<ScanPage> SalvageReader::Next() {
   return page;
 }
 
+// Corruption affects single leases. Any other error would delay every further page by a timeout.
+LeaseTimes SalvageReader::ReadLeases(const ScanPage& page) {
+  LeaseTimes times;
+  if (!serves_leases_) return times;
+  const ReadOptions options{.level = kEventual.Else(OnUnmet::kServeAnyway), .node = node_};
+  const Result<void> read = ReadLeaseTimes(client_, page, options, times);
+  serves_leases_ = read.has_value() || internal::IsCausedByCorruption(read.error());
+  return times;
+}
+
 Error SalvageReader::Explain(Error error) {
   if (error.code == ErrorCode::kDenied || error.code == ErrorCode::kNotCaughtUp) {
     error.detail +=

@@ -8,6 +8,7 @@
 
 #include "src/format/replies.h"
 #include "tools/common/settings.h"
+#include "tools/export/lease_times.h"
 
 namespace quorate::tools {
 
@@ -19,6 +20,8 @@ class SalvageReader {
   // These two are as in PageReader. A page has no certificate.
   Result<ScanPage> Next();
   bool more() const { return !next_.empty(); }
+  // Leaves out the leases that the node cannot read.
+  LeaseTimes ReadLeases(const ScanPage& page);
 
   // The rest is valid after the last page.
 
@@ -45,6 +48,7 @@ class SalvageReader {
   std::uint64_t last_index_ = 0;  // of the longest log
   std::uint64_t index_ = 0;       // of the exported state
   std::vector<Range> lost_;
+  bool serves_leases_ = true;
 };
 
 }  // namespace quorate::tools

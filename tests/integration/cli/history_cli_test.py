@@ -157,7 +157,7 @@ class WithHistory(CommandLineTest):
         )
         self.assertIn(f"{lease}\t1h\t", self.text("lease", "list"))
         self.assertIn("3 keys were attached to a lease", self.error_of(OK, "export", "leased/"))
-        self.assertNotIn("leased/", self.text("export", "leased/"))
+        self.assertNotIn("leased/", self.text("export", "leased/", "--omit-attached"))
         self.error_of(COMPARE_FAILED, "lease", "grant", "1h", "--id", lease)
         self.assertEqual(self.json("lease", "revoke", lease)["deleted"], 3)
         for command in (("lease", "show"), ("lease", "keep-alive"), ("lease", "revoke"), ("put", "k", "v", "--lease")):

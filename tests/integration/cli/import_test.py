@@ -116,6 +116,62 @@ class ImportAndExport(ClusterTest):
             self.assertEqual((code, b"dropped/a" in out, b"ttl_ms" in out), (OK, True, False), form)
             self.assertEqual(json.loads(err)["ttls_dropped"], 1, form)
 
+    def put_leased(self, key, ttl):
+        lease = self.expect(OK, "lease", "grant", ttl).decode().strip()
+        self.expect(OK, "put", key, "v", "--lease", lease)
+        self.addCleanup(self.expect, OK, "lease", "revoke", lease)
+        return lease
+
+    def test_a_leased_key_is_copied_with_its_remaining_time(self):
+        hour = 3_600_000
+        self.put_leased("timed/day", "24h")
+        self.put_leased("timed/century", "876000h")
+        self.put_leased("timed/touched", "24h")
+        self.expect(OK, "touch", "timed/touched", "2h")
+        for form in ("lines", "jsonl"):
+            code, out, err = self.quorate("--json", "export", "timed/", "--format", form)
+            self.assertEqual((code, json.loads(err)["leases_as_ttls"]), (OK, 3), err)
+            self.assertEqual(self.expect(OK, "import", "--dry-run", "-", stdin=out).count(b"\tttl_ms="), 3)
+            self.expect(OK, "import", "--prefix", f"{form}/", "-", stdin=out)
+            for key, hours in (("day", 24), ("century", 87_600), ("touched", 2)):
+                copy = self.json("get", f"{form}/timed/{key}")
+                self.assertEqual((round(copy["ttl_ms"] / hour), copy.get("lease")), (hours, None))
+                self.expect(OK, "del", f"{form}/timed/{key}")
+
+    def test_a_copy_does_not_detach_a_key_from_its_lease(self):
+        lease = self.put_leased("live/b", "1h")
+        self.put_leased("live/c", "1h")
+        self.expect(OK, "import", "-", stdin=b"live/a\tv\nlive/d\tv\n")
+        for form in ("lines", "jsonl"):
+            exported = self.expect(OK, "export", "live/", "--format", form)
+            self.expect(OK, "put", "live/b", form, "--lease", lease)
+            summary = self.json("import", "-", stdin=exported)
+            self.assertEqual((summary["written"], summary["spared"]), (2, 2))
+            live = self.json("get", "live/b")
+            self.assertEqual((live["value"], live["lease"]), (form, lease))
+
+    def test_a_leased_key_is_omitted_without_a_ttl(self):
+        self.put_leased("omitted/a", "1h")
+        formats = [f"--format={form}" for form in ("csv", "consul", "etcd")]
+        for option in ("--drop-ttls", "--omit-attached", *formats):
+            code, out, err = self.quorate("export", "omitted/", option)
+            self.assertEqual((code, b"omitted/a" in out, b"lease, and omitted" in err), (OK, False, True), option)
+        self.assertIn(b"\nomitted/a\tv\n", self.expect(OK, "export", "omitted/", "--omit-attached=false"))
+        self.assertIn(b"\tlease=", self.expect(OK, "export", "omitted/", "--skip-damaged"))
+
+    def test_a_past_key_whose_lease_has_ended_is_omitted(self):
+        self.cluster.enable_history("ended/")
+        lease = self.expect(OK, "lease", "grant", "1h").decode().strip()
+        index = self.json("put", "ended/a", "v", "--lease", lease)["index"]
+        self.expect(OK, "lease", "revoke", lease)
+        code, out, err = self.quorate("export", "ended/", "--read", f"as-of:{index}")
+        self.assertEqual((code, b"ended/a" in out, b"lease that has ended" in err), (OK, False, True), err)
+
+    def test_the_summary_names_ignored_columns(self):
+        table = b"key,value,Owner\nignored/a,1,ann\n"
+        self.assertIn("ignored fields or columns: Owner", self.error_of(OK, "import", "--dry-run", "-", stdin=table))
+        self.assertEqual(self.json("import", "-", stdin=table)["ignored_fields"], ["Owner"])
+
     def test_other_parsers_see_only_the_records(self):
         self.expect(OK, "import", "-", stdin=b"parsed/a\t1\nparsed/b\t2\n")
         lines = self.expect(OK, "export", "parsed/", "--format", "jsonl").splitlines()

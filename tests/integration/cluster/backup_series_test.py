@@ -233,7 +233,7 @@ class Series(ClusterTest):
         expected = expected.replace(b"shop/3\t3", b"shop/3\tnewer").replace(b"shop/4\t4\n", b"")
         for _ in range(2):  # The second run finds no missing key.
             follow(compare.replace("1093", deletes[0].split()[0]) + write)
-            self.assertEqual(self.expect(OK, "export", "shop/"), expected)
+            self.assertEqual(self.expect(OK, "export", "shop/", "--omit-attached"), expected)
             self.assertEqual(self.expect(OK, "get", "shop/4").strip(), b"leased")
 
 

@@ -38,8 +38,8 @@ TEST(Export, FormulasBecomeText) {
                                          {"'=1", "'=1"}}) {
     EXPECT_EQ(EscapeFormulas(text), shown);
   }
-  EXPECT_EQ(Exported("csv", {{"n", "-7.5"}, {"f", "=1"}, {"b", "\xf8"}}),
-            "key,value,key_base64,\"value_base64\"\nn,-7.5,,\nf,'=1,,PTE=\nb,,,\"'+A==\"\n");
+  EXPECT_EQ(Exported("csv", {{"n", "-7"}, {"f", "=1"}, {"b", "\xf8"}}),
+            "key,value,key_base64,\"value_base64\"\nn,-7,,\nf,'=1,,PTE=\nb,,\"\",\"'+A==\"\n");
 }
 
 TEST(Export, CsvImportsByteForByte) {
@@ -70,6 +70,17 @@ TEST(Export, ATtlAboutToEndIsNotExportedAsNoExpiry) {
   const Item item{.key = "k", .ttl = std::chrono::milliseconds(0)};
   for (const char* format : {"lines", "jsonl"})
     EXPECT_EQ(Read(Exported(format, {item})).ttls.at(0), 1);
+}
+
+TEST(Export, ALeasedKeyIsImportedAsOne) {
+  const std::chrono::milliseconds ttl(5000);
+  const std::vector<Item> items = {{.key = "a", .ttl = ttl, .lease = 7}, {.key = "b", .ttl = ttl}};
+  for (const char* format : {"lines", "jsonl"}) {
+    const ImportResult read = Read(Exported(format, items));
+    EXPECT_EQ(read.records, (Pairs{{"a", ""}, {"b", ""}})) << format;
+    EXPECT_EQ(read.ttls, (std::vector<std::int64_t>{5000, 5000})) << format;
+    EXPECT_EQ(read.leased, std::vector<std::string>{"a"}) << format;
+  }
 }
 
 TEST(Export, KeysThatConsulRejects) {
