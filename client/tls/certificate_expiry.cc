@@ -12,38 +12,10 @@
 namespace quorate::tls {
 namespace {
 
-// Owned by the store, which never changes after loading.
-struct Trusted {
-  std::vector<X509*> authorities;
-  std::vector<X509_CRL*> lists;
-};
-
-Trusted ContentsOf(const STACK_OF(X509_OBJECT) * objects) {
-  Trusted trusted;
-  for (int i = 0; i < sk_X509_OBJECT_num(objects); ++i) {
-    const X509_OBJECT* const object = sk_X509_OBJECT_value(objects, i);
-    if (X509* const one = X509_OBJECT_get0_X509(object)) trusted.authorities.push_back(one);
-    if (X509_CRL* const one = X509_OBJECT_get0_X509_CRL(object)) trusted.lists.push_back(one);
-  }
-  return trusted;
-}
-
-Trusted ContentsOf(X509_STORE* store) {
-#if OPENSSL_VERSION_PREREQ(3, 3)
-  STACK_OF(X509_OBJECT)* const objects = X509_STORE_get1_objects(store);
-  Trusted trusted = ContentsOf(objects);
-  sk_X509_OBJECT_pop_free(objects, X509_OBJECT_free);
-#else
-  X509_STORE_lock(store);  // lookups on other threads sort the objects
-  Trusted trusted = ContentsOf(X509_STORE_get0_objects(store));
-  X509_STORE_unlock(store);
-#endif
-  return trusted;
-}
-
-Expiry ExpiryOfAuthority(const X509* authority, const Trusted& trusted) {
+Expiry ExpiryOfAuthority(const X509* authority, const CertificateFile& trusted) {
   Expiry expiry = ExpiryOf(Describe(*authority));
-  for (const X509* other : trusted.authorities) {
+  for (const SharedCertificate& certificate : trusted.certificates) {
+    const X509* const other = certificate.get();
     const bool same = X509_subject_name_cmp(authority, other) == 0 &&
                       EVP_PKEY_eq(X509_get0_pubkey(authority), X509_get0_pubkey(other)) == 1;
     if (!same) continue;
@@ -54,7 +26,7 @@ Expiry ExpiryOfAuthority(const X509* authority, const Trusted& trusted) {
 }
 
 // Returns the expiries of the CAs in this side's chain, even if one of them has expired.
-std::vector<Expiry> ExpiriesOfChain(SSL_CTX* context, const Trusted& trusted) {
+std::vector<Expiry> ExpiriesOfChain(SSL_CTX* context, const CertificateFile& trusted) {
   STACK_OF(X509)* intermediates = nullptr;
   SSL_CTX_get0_chain_certs(context, &intermediates);
   const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
@@ -96,15 +68,15 @@ std::optional<Expiry> FirstExpiring(std::span<const Expiry> expiries, Date now) 
 
 Expiries FindExpiries(const Credentials& credentials) {
   SSL_CTX* const context = credentials.context();
-  const Trusted trusted = ContentsOf(SSL_CTX_get_cert_store(context));
+  const CertificateFile& trusted = credentials.authority();
   const Expiry own = ExpiryOf(Describe(*SSL_CTX_get0_certificate(context)));
   Expiries found{.own = own, .chain = own.at, .authorities = ExpiriesOfChain(context, trusted)};
   for (const Expiry& expiry : found.authorities) found.chain = std::min(found.chain, expiry.at);
-  for (const X509* authority : trusted.authorities) {
-    found.authorities.push_back(ExpiryOfAuthority(authority, trusted));
+  for (const SharedCertificate& authority : trusted.certificates) {
+    found.authorities.push_back(ExpiryOfAuthority(authority.get(), trusted));
   }
   std::ranges::sort(found.authorities, {}, &Expiry::at);
-  for (X509_CRL* list : trusted.lists) {
+  for (const SharedList& list : trusted.lists) {
     RevocationList described = Describe(*list);
     if (!described.next_update) continue;
     KeepEarlier(found.crl, {*described.next_update, std::move(described.issuer)});

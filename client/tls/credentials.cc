@@ -8,8 +8,8 @@
 #include "client/tls/alpn.h"
 #include "client/tls/openssl_use.h"
 #include "client/tls/pem_file.h"
-#include "client/tls/revocation.h"
 #include "client/tls/revocation_watch.h"
+#include "client/tls/verification.h"
 
 namespace quorate::tls {
 namespace {
@@ -17,6 +17,12 @@ namespace {
 // The TLS 1.3 cipher suites, cheapest first.
 constexpr const char* kCiphers =
     "TLS_AES_128_GCM_SHA256:TLS_AES_256_GCM_SHA384:TLS_CHACHA20_POLY1305_SHA256";
+
+constexpr const char* kProcessIsExiting = "the process is exiting";
+
+tl::unexpected<std::string> FileError(const std::string& file, const std::string& reason) {
+  return tl::make_unexpected(file + ": " + reason);
+}
 
 // Describes OpenSSL's last error and clears its error queue.
 std::string TakeOpenSslError() {
@@ -40,33 +46,23 @@ Validation<> ValidateDates(const X509& certificate) {
       &certificate, expired ? X509_V_ERR_CERT_HAS_EXPIRED : X509_V_ERR_CERT_NOT_YET_VALID));
 }
 
-// Revocation lists always apply, but only a reload that was accepted removes CAs. A node's gateways
-// open its files at any time, even files that the node has rejected as unusable.
-void ApplyToOpenConnections(const std::shared_ptr<const Credentials>& loaded,
-                            bool drops_missing_cas) {
-  EndRevokedConnections(loaded->ca_file(), {loaded, SSL_CTX_get_cert_store(loaded->context())},
-                        drops_missing_cas);
+bool HasCaFile(const Files& files) {
+  return !files.external || !files.ca.empty();
 }
 
-}  // namespace
+tl::expected<CertificateFile, std::string> ReadCaFile(const Files& files) {
+  if (!HasCaFile(files)) return CertificateFile();
+  auto read = ReadCertificateFile(files.ca);
+  if (!read) return FileError(files.ca, read.error());
+  return read;
+}
 
-void Credentials::Free::operator()(SSL_CTX* context) const {
+void FreeContext(SSL_CTX* context) {
   if (const OpenSslUse openssl; openssl) SSL_CTX_free(context);
 }
 
-Credentials::Loaded Credentials::Load(const Files& files) {
-  const auto fail = [](const std::string& file, const std::string& reason) {
-    return tl::make_unexpected(file + ": " + reason);
-  };
-  for (const std::string* file : {&files.ca, &files.certificate, &files.key}) {
-    if (const auto valid = ValidatePemSize(*file); !valid) return fail(*file, valid.error());
-  }
-  const OpenSslUse openssl;
-  if (!openssl) return fail(files.ca, "the process is exiting");
-  std::shared_ptr<Credentials> credentials(new Credentials());
-  credentials->ca_file_ = files.ca;
-  credentials->context_.reset(SSL_CTX_new(TLS_method()));
-  SSL_CTX* const context = credentials->context();
+std::shared_ptr<SSL_CTX> NewContext(const CertificateFile& trusted) {
+  SSL_CTX* const context = SSL_CTX_new(TLS_method());
   ERR_clear_error();
   SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
   SSL_CTX_set_ciphersuites(context, kCiphers);
@@ -80,48 +76,110 @@ Credentials::Loaded Credentials::Load(const Files& files) {
   SSL_CTX_set_read_ahead(context, 1);
   SSL_CTX_set_default_passwd_cb(context, NoPassword);
   EnableAlpn(context);
+  EnablePeerChecks(context);
 
-  const bool has_ca = !files.external || !files.ca.empty();
-  if (has_ca && SSL_CTX_load_verify_file(context, files.ca.c_str()) != 1) {
-    return fail(files.ca, TakeOpenSslError());
-  }
-  X509_STORE* const trusted = SSL_CTX_get_cert_store(context);
+  X509_STORE* const store = SSL_CTX_get_cert_store(context);
   // A trusted CA may be an intermediate whose issuer is not in the file.
-  X509_STORE_set_flags(trusted, X509_V_FLAG_PARTIAL_CHAIN);
-  X509_STORE_set_verify_cb(trusted, RevocationCallback);
-  if (files.certificate.empty()) return credentials;
-  if (SSL_CTX_use_certificate_chain_file(context, files.certificate.c_str()) != 1) {
-    return fail(files.certificate, TakeOpenSslError());
+  X509_STORE_set_flags(store, X509_V_FLAG_PARTIAL_CHAIN);
+  for (const SharedCertificate& ca : trusted.certificates) X509_STORE_add_cert(store, ca.get());
+  for (const SharedList& list : trusted.lists) X509_STORE_add_crl(store, list.get());
+  return {context, FreeContext};
+}
+
+// Null unless the credentials are those of a member.
+const Identity* MemberOf(const Credentials& credentials) {
+  const auto& own = credentials.own_certificate();
+  return own && own->identity && own->identity->member != 0 ? &*own->identity : nullptr;
+}
+
+Validation<> ValidateReplacement(const Files& files, const Credentials& old,
+                                 const Credentials& loaded) {
+  Validation<> valid;
+  if (files.external) {
+    valid = ValidateDates(*SSL_CTX_get0_certificate(loaded.context()));
+  } else if (const Identity* const member = MemberOf(old)) {
+    valid = loaded.ValidateForMember(*member);
   }
-  const X509* const certificate = SSL_CTX_get0_certificate(context);
-  if (SSL_CTX_use_PrivateKey_file(context, files.key.c_str(), SSL_FILETYPE_PEM) != 1) {
-    return fail(files.key, TakeOpenSslError());
+  if (!valid) return FileError(files.certificate, "the certificate " + valid.error());
+  return {};
+}
+
+// A member that lacks its own CA would reject the other members too.
+bool HasNeededCas(const Credentials& credentials) {
+  if (MemberOf(credentials) == nullptr) return !credentials.authority().certificates.empty();
+  const auto verified = VerifyChain(credentials.context(), OwnChain(credentials.context()),
+                                    {.of_server = true, .ignores_expiry = true});
+  return verified || verified.error().code == X509_V_ERR_CERT_REVOKED;
+}
+
+}  // namespace
+
+Credentials::Credentials(CertificateFile trusted, std::shared_ptr<WatchedConnections> watched)
+    : authority_(std::move(trusted)),
+      connections_(std::move(watched)),
+      context_(NewContext(authority_)) {}
+
+Credentials::Loaded Credentials::Load(const Files& files) {
+  const OpenSslUse openssl;
+  if (!openssl) return FileError(files.ca, kProcessIsExiting);
+  auto trusted = ReadCaFile(files);
+  if (!trusted) return tl::make_unexpected(trusted.error());
+  return LoadWith(files, *std::move(trusted), std::make_shared<WatchedConnections>());
+}
+
+Credentials::Loaded Credentials::LoadWith(const Files& files, CertificateFile trusted,
+                                          std::shared_ptr<WatchedConnections> watched) {
+  if (HasCaFile(files) && trusted.certificates.empty()) {
+    const std::string why = trusted.unusable.empty() ? "" : ": " + trusted.unusable.front().reason;
+    return FileError(files.ca, "the file contains no PEM certificate" + why);
   }
-  // OpenSSL keeps one certificate and key per key type, so a key of another type loads without an
-  // error, and leaves the context without a current certificate.
-  if (SSL_CTX_check_private_key(context) != 1) {
-    ERR_clear_error();
-    return fail(files.key, "the key does not match the certificate in " + files.certificate);
-  }
-  credentials->own_certificate_ = Describe(*certificate);
+  std::shared_ptr<Credentials> credentials(new Credentials(std::move(trusted), std::move(watched)));
+  const Validation<> loaded = credentials->LoadOwnFiles(files);
+  if (!loaded) return tl::make_unexpected(loaded.error());
   return credentials;
 }
 
-Validation<> Credentials::ValidateForMember(const Identity& member) const {
-  X509* const certificate = SSL_CTX_get0_certificate(context());
+Validation<> Credentials::LoadOwnFiles(const Files& files) {
+  if (files.certificate.empty()) return {};
+  for (const std::string* file : {&files.certificate, &files.key}) {
+    if (const auto valid = ValidatePemSize(*file); !valid) return FileError(*file, valid.error());
+  }
+  if (SSL_CTX_use_certificate_chain_file(context(), files.certificate.c_str()) != 1) {
+    return FileError(files.certificate, TakeOpenSslError());
+  }
+  const X509* const certificate = SSL_CTX_get0_certificate(context());
+  if (SSL_CTX_use_PrivateKey_file(context(), files.key.c_str(), SSL_FILETYPE_PEM) != 1) {
+    return FileError(files.key, TakeOpenSslError());
+  }
+  // OpenSSL keeps one certificate and key per key type, so a key of another type loads without an
+  // error, and leaves the context without a current certificate.
+  if (SSL_CTX_check_private_key(context()) != 1) {
+    ERR_clear_error();
+    return FileError(files.key, "the key does not match the certificate in " + files.certificate);
+  }
+  own_certificate_ = Describe(*certificate);
+  return {};
+}
+
+std::shared_ptr<const Credentials> Credentials::WithAuthority(CertificateFile trusted) const {
+  std::shared_ptr<Credentials> next(new Credentials(std::move(trusted), connections_));
+  if (!own_certificate_) return next;
   STACK_OF(X509)* intermediates = nullptr;
   SSL_CTX_get0_chain_certs(context(), &intermediates);
-  for (const char* purpose : {"ssl_server", "ssl_client"}) {
-    const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(
-        X509_STORE_CTX_new(), &X509_STORE_CTX_free);
-    X509_STORE_CTX_init(check.get(), SSL_CTX_get_cert_store(context()), certificate, intermediates);
-    X509_STORE_CTX_set_default(check.get(), purpose);
-    if (X509_verify_cert(check.get()) == 1) continue;
-    ERR_clear_error();
-    return tl::make_unexpected(DescribeVerifyError(X509_STORE_CTX_get_current_cert(check.get()),
-                                                   X509_STORE_CTX_get_error(check.get())));
+  // They have passed this function's checks when they were loaded.
+  static_cast<void>(SSL_CTX_use_cert_and_key(next->context(), SSL_CTX_get0_certificate(context()),
+                                             SSL_CTX_get0_privatekey(context()), intermediates, 1));
+  next->own_certificate_ = own_certificate_;
+  return next;
+}
+
+Validation<> Credentials::ValidateForMember(const Identity& member) const {
+  const Chain own = OwnChain(context());
+  for (const bool as_server : {true, false}) {
+    const auto verified = VerifyChain(context(), own, {.of_server = as_server});
+    if (!verified) return tl::make_unexpected(verified.error().reason);
   }
-  return ValidateCertificate(*certificate, {.cluster = member.cluster, .member = member.member});
+  return ValidateCertificate(*own.front(), {.cluster = member.cluster, .member = member.member});
 }
 
 tl::expected<std::shared_ptr<ReloadableCredentials>, std::string> ReloadableCredentials::Open(
@@ -129,7 +187,6 @@ tl::expected<std::shared_ptr<ReloadableCredentials>, std::string> ReloadableCred
   const Stamps before = StampsOf(files);
   auto loaded = Credentials::Load(files);
   if (!loaded) return tl::make_unexpected(loaded.error());
-  ApplyToOpenConnections(*loaded, /*drops_missing_cas=*/false);
   return std::shared_ptr<ReloadableCredentials>(
       new ReloadableCredentials(files, before, *std::move(loaded)));
 }
@@ -140,54 +197,63 @@ std::shared_ptr<const Credentials> ReloadableCredentials::Get() const {
 }
 
 tl::expected<bool, std::string> ReloadableCredentials::ReloadIfStable() {
+  const MutexLock lock(reload_mutex_);
   const Stamps now = StampsOf(files_);
-  std::string reported;
-  {
-    const MutexLock lock(mutex_);
-    if (std::exchange(seen_stamps_, now) != now) {
-      reported_error_.clear();
-      return false;
-    }
-    reported = reported_error_;
+  if (std::exchange(seen_stamps_, now) != now) {
+    reported_error_.clear();
+    return false;
   }
-  auto reloaded = Reload();
+  const std::string reported = reported_error_;
+  auto reloaded = ReloadSeenFiles();
   if (!reloaded && reloaded.error() == reported) return false;
   return reloaded;
 }
 
 tl::expected<bool, std::string> ReloadableCredentials::Reload() {
-  const Stamps now = StampsOf(files_);
-  {
-    const MutexLock lock(mutex_);
-    seen_stamps_ = now;
-    if (now == loaded_stamps_) return false;
-  }
-  auto loaded = Credentials::Load(files_);
-  const Validation<> valid =
-      loaded ? ValidateReplacement(**loaded) : tl::make_unexpected(loaded.error());
-  if (loaded) ApplyToOpenConnections(*loaded, /*drops_missing_cas=*/valid.has_value());
-  const MutexLock lock(mutex_);
-  if (loaded) last_loaded_ = *loaded;
-  reported_error_ = valid ? std::string() : valid.error();
-  if (!valid) return tl::make_unexpected(valid.error());
-  credentials_ = *std::move(loaded);
-  loaded_stamps_ = now;
+  const MutexLock lock(reload_mutex_);
+  seen_stamps_ = StampsOf(files_);
+  return ReloadSeenFiles();
+}
+
+tl::expected<bool, std::string> ReloadableCredentials::ReloadSeenFiles() {
+  if (loaded_stamps_ == seen_stamps_) return false;
+  loaded_stamps_.reset();
+  const Validation<> replaced = Replace();
+  reported_error_ = replaced ? std::string() : replaced.error();
+  if (!replaced) return tl::make_unexpected(replaced.error());
+  loaded_stamps_ = seen_stamps_;
   return true;
 }
 
-Validation<> ReloadableCredentials::ValidateReplacement(const Credentials& loaded) const {
+Validation<> ReloadableCredentials::Replace() {
   const OpenSslUse openssl;
-  if (!openssl) return tl::make_unexpected("the process is exiting");
+  if (!openssl) return FileError(files_.ca, kProcessIsExiting);
+  auto trusted = ReadCaFile(files_);
+  if (!trusted) return tl::make_unexpected(trusted.error());
   const auto old = Get();
-  const auto& own = old->own_certificate();
-  Validation<> valid;
-  if (files_.external) {
-    valid = ValidateDates(*SSL_CTX_get0_certificate(loaded.context()));
-  } else if (own && own->identity && own->identity->member != 0) {
-    valid = loaded.ValidateForMember(*own->identity);
-  }
-  if (!valid) return tl::make_unexpected(files_.certificate + ": the certificate " + valid.error());
-  return {};
+  if (!trusted->unusable.empty()) trusted->AddListsOf(old->authority());
+  if (trusted->HasDamagedCertificate()) trusted->AddCertificatesOf(old->authority());
+
+  const auto loaded = Credentials::LoadWith(files_, *trusted, old->connections());
+  Validation<> valid =
+      loaded ? ValidateReplacement(files_, *old, **loaded) : tl::make_unexpected(loaded.error());
+  const auto next = valid ? *loaded : WithOldCertificate(old, *std::move(trusted));
+  if (next == old) return valid;
+  // In the other order, a connection that is made with `next` could be checked with `old`.
+  next->connections()->Apply(next->context_);
+  const MutexLock lock(mutex_);
+  credentials_ = next;
+  return valid;
+}
+
+// Returns `old` if nothing has changed, because a failed reload is retried again and again.
+std::shared_ptr<const Credentials> ReloadableCredentials::WithOldCertificate(
+    const std::shared_ptr<const Credentials>& old, CertificateFile trusted) {
+  if (trusted == old->authority()) return old;
+  if (auto next = old->WithAuthority(trusted); HasNeededCas(*next)) return next;
+  trusted.certificates = old->authority().certificates;
+  trusted.AddListsOf(old->authority());
+  return trusted == old->authority() ? old : old->WithAuthority(std::move(trusted));
 }
 
 ReloadableCredentials::Stamps ReloadableCredentials::StampsOf(const Files& files) {

@@ -15,8 +15,11 @@
 #include "client/common/mutex.h"
 #include "client/common/validation.h"
 #include "client/tls/certificate.h"
+#include "client/tls/certificate_file.h"
 
 namespace quorate::tls {
+
+class WatchedConnections;
 
 // Paths of PEM files. The certificate and the key may both be omitted, and then this side presents
 // no certificate.
@@ -34,39 +37,51 @@ class Credentials {
  public:
   using Loaded = tl::expected<std::shared_ptr<const Credentials>, std::string>;
 
-  // The error names the file.
+  // The error names the file. Unusable parts of the CA file are no error: authority() lists them.
   static Loaded Load(const Files& files);
 
   SSL_CTX* context() const { return context_.get(); }
-  const std::string& ca_file() const { return ca_file_; }
+  // The CAs and the revocation lists that are in force.
+  const CertificateFile& authority() const { return authority_; }
+  // Shared with the credentials that reloads put in the place of these.
+  const std::shared_ptr<WatchedConnections>& connections() const { return connections_; }
   const std::optional<Certificate>& own_certificate() const { return own_certificate_; }
   // Checks that peers which trust the same CAs would accept this side's certificate as that of
   // `member`. The error continues the phrase "the certificate ...".
   Validation<> ValidateForMember(const Identity& member) const;
 
  private:
-  struct Free {
-    void operator()(SSL_CTX* context) const;
-  };
+  friend class ReloadableCredentials;
 
-  Credentials() = default;
+  // The result has no certificate of its own yet.
+  Credentials(CertificateFile trusted, std::shared_ptr<WatchedConnections> watched);
+  static Loaded LoadWith(const Files& files, CertificateFile trusted,
+                         std::shared_ptr<WatchedConnections> watched);
+  Validation<> LoadOwnFiles(const Files& files);
+  // Keeps this side's certificate and key.
+  std::shared_ptr<const Credentials> WithAuthority(CertificateFile trusted) const;
 
-  std::unique_ptr<SSL_CTX, Free> context_;
-  std::string ca_file_;
+  const CertificateFile authority_;
+  const std::shared_ptr<WatchedConnections> connections_;
+  const std::shared_ptr<SSL_CTX> context_;
   std::optional<Certificate> own_certificate_;
 };
 
-// Holds the credentials from the last successful load of the files. Each such load ends the open
-// connections of revoked certificates, and a reload those of removed CAs (revocation_watch.h).
-// Thread-safe.
+// Holds the credentials that new handshakes use, and judges open connections by them too
+// (revocation_watch.h). Thread-safe.
+//
+// The CA file applies even if the certificate or the key is rejected, with two exceptions:
+// - An unusable part may be a damaged list or CA, so it withdraws none that was in force.
+// - A member keeps its CAs and their lists if the new CAs would not accept its certificate. The new
+//   lists apply in addition.
 class ReloadableCredentials {
  public:
   static tl::expected<std::shared_ptr<ReloadableCredentials>, std::string> Open(const Files& files);
 
   std::shared_ptr<const Credentials> Get() const;
   // Reloads changed files once they are the same as at the previous call, because the files are
-  // seldom replaced all at once. Returns true if new credentials are in use. The old ones stay in
-  // use after an error, which includes a member's new certificate not being valid for that member.
+  // seldom replaced all at once. Returns true if all new files are in use. The old certificate
+  // stays in use after an error, which includes a member's new one not being valid for that member.
   // Every call retries a failed load, but returns the same error only once.
   tl::expected<bool, std::string> ReloadIfStable();
   // Like ReloadIfStable(), but does not wait for the files to stop changing, and always returns the
@@ -89,20 +104,22 @@ class ReloadableCredentials {
         loaded_stamps_(stamps),
         seen_stamps_(stamps) {}
   static Stamps StampsOf(const Files& files);
-  Validation<> ValidateReplacement(const Credentials& loaded) const QUORATE_EXCLUDES(mutex_);
+  static std::shared_ptr<const Credentials> WithOldCertificate(
+      const std::shared_ptr<const Credentials>& old, CertificateFile trusted);
+  tl::expected<bool, std::string> ReloadSeenFiles() QUORATE_REQUIRES(reload_mutex_);
+  Validation<> Replace() QUORATE_REQUIRES(reload_mutex_);
 
   const Files files_;
   mutable Mutex mutex_;
   std::shared_ptr<const Credentials> credentials_ QUORATE_GUARDED_BY(mutex_);
-  // Keeps the revocation lists of the newest files in force, even if their certificate was
-  // rejected.
-  std::shared_ptr<const Credentials> last_loaded_ QUORATE_GUARDED_BY(mutex_);
-  // The stamps of the files that `credentials_` came from.
-  Stamps loaded_stamps_ QUORATE_GUARDED_BY(mutex_);
+  // Held throughout a reload, which builds on the previous one. It is locked before `mutex_`.
+  Mutex reload_mutex_;
+  // The stamps of the files that `credentials_` came from. Empty after a failed reload.
+  std::optional<Stamps> loaded_stamps_ QUORATE_GUARDED_BY(reload_mutex_);
   // The stamps at the last call.
-  Stamps seen_stamps_ QUORATE_GUARDED_BY(mutex_);
+  Stamps seen_stamps_ QUORATE_GUARDED_BY(reload_mutex_);
   // The last error that was returned for `seen_stamps_`.
-  std::string reported_error_ QUORATE_GUARDED_BY(mutex_);
+  std::string reported_error_ QUORATE_GUARDED_BY(reload_mutex_);
 };
 
 }  // namespace quorate::tls

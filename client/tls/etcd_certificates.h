@@ -11,6 +11,10 @@ namespace quorate::tls {
 // - The keyUsage or nsCertType does not suit a client. etcd looks only at extendedKeyUsage.
 // - The certificate seems to be self-signed, because it has the subject of its CA and no authority
 //   key ID. A trusted CA with that subject must have signed it.
-bool IsToleratedByEtcd(X509_STORE_CTX* check);
+bool IsToleratedByEtcd(X509_STORE_CTX* check, bool ignores_expiry);
+
+// Returns the CA that has issued such a certificate, or null. The store of `check` owns it. Both
+// functions may leave errors in OpenSSL's queue.
+X509* FindTrustedIssuer(X509* leaf, X509_STORE_CTX* check, bool ignores_expiry);
 
 }  // namespace quorate::tls

@@ -1,9 +1,8 @@
 #include "client/tls/revocation.h"
 
-#include <openssl/err.h>
 #include <openssl/x509v3.h>
 
-#include <memory>
+#include <cstddef>
 
 namespace quorate::tls {
 namespace {
@@ -57,62 +56,17 @@ bool IsListed(X509* certificate, X509* issuer, X509_STORE_CTX* check) {
   return listed;
 }
 
-// A root CA is exempt, because it may have given its own serial number to another certificate.
-bool IsAnyListed(const STACK_OF(X509) * chain, X509_STORE_CTX* check) {
-  ERR_set_mark();  // a signature that does not match is not an error of this connection
-  const int size = sk_X509_num(chain);
-  bool listed = false;
-  for (int i = 0; i < size && !listed; ++i) {
-    X509* const certificate = sk_X509_value(chain, i);
-    X509* const issuer = i + 1 < size ? sk_X509_value(chain, i + 1) : nullptr;
-    const bool is_root = i > 0 && issuer == nullptr && X509_self_signed(certificate, 0) == 1;
-    listed = !is_root && IsListed(certificate, issuer, check);
-  }
-  ERR_pop_to_mark();
-  return listed;
-}
-
-bool IsTrusted(const X509* certificate, X509_STORE_CTX* check) {
-  STACK_OF(X509)* const named =
-      X509_STORE_CTX_get1_certs(check, X509_get_subject_name(certificate));
-  bool found = false;
-  for (int i = 0; i < sk_X509_num(named) && !found; ++i) {
-    found = X509_PUBKEY_eq(X509_get_X509_PUBKEY(sk_X509_value(named, i)),
-                           X509_get_X509_PUBKEY(certificate)) == 1;
-  }
-  sk_X509_pop_free(named, X509_free);
-  return found;
-}
-
-std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> LookupIn(X509_STORE& trusted) {
-  std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
-                                                                        &X509_STORE_CTX_free);
-  X509_STORE_CTX_init(check.get(), &trusted, nullptr, nullptr);
-  return check;
-}
-
 }  // namespace
 
-int RevocationCallback(int preverified, X509_STORE_CTX* check) {
-  if (preverified != 1 || X509_STORE_CTX_get_error_depth(check) != 0) return preverified;
-  if (!IsAnyListed(X509_STORE_CTX_get0_chain(check), check)) return 1;
-  X509_STORE_CTX_set_error(check, X509_V_ERR_CERT_REVOKED);
-  return 0;
-}
-
-bool IsRevoked(const STACK_OF(X509) * chain, X509_STORE& trusted) {
-  return IsAnyListed(chain, LookupIn(trusted).get());
-}
-
-bool HasTrustAnchor(const STACK_OF(X509) * chain, X509_STORE& trusted) {
-  const auto check = LookupIn(trusted);
-  ERR_set_mark();  // keys of different types are not an error of this connection
-  bool found = false;
-  for (int i = 0; i < sk_X509_num(chain) && !found; ++i) {
-    found = IsTrusted(sk_X509_value(chain, i), check.get());
+// A root CA is exempt, because it may have given its own serial number to another certificate.
+bool IsRevoked(const Chain& chain, X509_STORE_CTX* check) {
+  for (std::size_t i = 0; i < chain.size(); ++i) {
+    X509* const certificate = chain[i].get();
+    X509* const issuer = i + 1 < chain.size() ? chain[i + 1].get() : nullptr;
+    const bool is_root = i > 0 && issuer == nullptr && X509_self_signed(certificate, 0) == 1;
+    if (!is_root && IsListed(certificate, issuer, check)) return true;
   }
-  ERR_pop_to_mark();
-  return found;
+  return false;
 }
 
 }  // namespace quorate::tls

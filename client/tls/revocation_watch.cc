@@ -2,116 +2,104 @@
 
 #include <sys/socket.h>
 
+#include <algorithm>
 #include <atomic>
 #include <map>
-#include <set>
+#include <utility>
 #include <vector>
 
 #include "client/common/fork.h"
-#include "client/common/mutex.h"
 #include "client/tls/openssl_use.h"
-#include "client/tls/revocation.h"
 
 namespace quorate::tls {
 
-struct RevocationWatch::Connection {
-  struct Free {
-    void operator()(STACK_OF(X509) * owned) const {
-      if (const OpenSslUse openssl; openssl) sk_X509_pop_free(owned, X509_free);
-    }
-  };
-
-  std::string ca_file;
-  std::unique_ptr<STACK_OF(X509), Free> chain;
+struct WatchedConnection {
+  Chain chain;
+  ChainRules rules;
   int socket = -1;
-  std::atomic<const char*> problem = nullptr;
+  std::string problem;  // written once, before `is_rejected`
+  std::atomic<bool> is_rejected = false;
 };
 
 namespace {
 
-struct LoadedTrust {
-  std::weak_ptr<X509_STORE> store{};
-  bool drops_missing_cas = false;
-};
-
-const char* FindChainProblem(const STACK_OF(X509) * chain, const LoadedTrust& trust) {
+// Empty if the connection may stay. The peer's identity cannot have changed since its handshake.
+std::string FindChainProblem(const WatchedConnection& connection, SSL_CTX* context) {
   const OpenSslUse openssl;
-  const std::shared_ptr<X509_STORE> store = trust.store.lock();
-  if (!openssl || store == nullptr) return nullptr;
-  if (IsRevoked(chain, *store)) return "has been revoked";
-  const bool is_dropped = trust.drops_missing_cas && !HasTrustAnchor(chain, *store);
-  return is_dropped ? "is signed by a CA that is no longer trusted" : nullptr;
+  if (!openssl) return "";
+  const auto verified = VerifyChain(context, connection.chain, connection.rules);
+  return verified ? std::string() : verified.error().reason;
 }
 
-// The watched connections of this process. Each connection meets each load: the later of Add() and
-// Apply() checks it. Checks run without the mutex, because they may verify signatures.
-class WatchedConnections {
- public:
-  using Pointer = std::shared_ptr<RevocationWatch::Connection>;
-
-  void Add(const Pointer& connection) {
-    LoadedTrust trust;
-    {
-      const MutexLock lock(mutex_);
-      connections_.insert(connection);
-      trust = latest_[connection->ca_file];
-    }
-    EndIfRevoked(connection, trust);
+// Connections that are equal in this order get the same verdict.
+struct ByChainAndRules {
+  bool operator()(const WatchedConnection* one, const WatchedConnection* other) const {
+    if (one->rules != other->rules) return one->rules < other->rules;
+    return std::ranges::lexicographical_compare(
+        one->chain, other->chain, [](const SharedCertificate& a, const SharedCertificate& b) {
+          return X509_cmp(a.get(), b.get()) < 0;
+        });
   }
-
-  void Remove(const Pointer& connection) {
-    const MutexLock lock(mutex_);
-    connections_.erase(connection);
-  }
-
-  void Apply(const std::string& ca_file, const LoadedTrust& trust) {
-    std::vector<Pointer> affected;
-    {
-      const MutexLock lock(mutex_);
-      latest_[ca_file] = trust;
-      for (const Pointer& connection : connections_) {
-        if (connection->ca_file == ca_file) affected.push_back(connection);
-      }
-    }
-    for (const Pointer& connection : affected) EndIfRevoked(connection, trust);
-  }
-
- private:
-  void EndIfRevoked(const Pointer& connection, const LoadedTrust& trust) QUORATE_EXCLUDES(mutex_) {
-    const char* const problem = FindChainProblem(connection->chain.get(), trust);
-    if (problem == nullptr) return;
-    const MutexLock lock(mutex_);
-    if (!connections_.contains(connection)) return;  // its descriptor may have been reused
-    connection->problem = problem;
-    ::shutdown(connection->socket, SHUT_RDWR);
-  }
-
-  Mutex mutex_;
-  std::set<Pointer> connections_ QUORATE_GUARDED_BY(mutex_);
-  std::map<std::string, LoadedTrust> latest_ QUORATE_GUARDED_BY(mutex_);  // by file
 };
 
 }  // namespace
 
-void EndRevokedConnections(const std::string& ca_file, const std::shared_ptr<X509_STORE>& trusted,
-                           bool drops_missing_cas) {
-  PerProcess<WatchedConnections>().Apply(ca_file, {trusted, drops_missing_cas});
+void WatchedConnections::Apply(const std::shared_ptr<SSL_CTX>& latest) {
+  std::vector<Pointer> open;
+  {
+    const ForkSafeLock lock(mutex_);
+    latest_ = latest;
+    open.assign(connections_.begin(), connections_.end());
+  }
+  std::map<const WatchedConnection*, std::string, ByChainAndRules> problems;
+  for (const Pointer& connection : open) {
+    const auto [entry, is_new] = problems.try_emplace(connection.get());
+    if (is_new) entry->second = FindChainProblem(*connection, latest.get());
+    EndIfRejected(connection, entry->second);
+  }
 }
 
-RevocationWatch::RevocationWatch(const std::string& ca_file, STACK_OF(X509) * chain, int socket)
-    : connection_(std::make_shared<Connection>()) {
-  connection_->ca_file = ca_file;
-  connection_->chain.reset(X509_chain_up_ref(chain));
+void WatchedConnections::Add(const Pointer& connection, const SSL_CTX* verified_by) {
+  std::shared_ptr<SSL_CTX> latest;
+  {
+    const ForkSafeLock lock(mutex_);
+    connections_.insert(connection);
+    latest = latest_;
+  }
+  if (latest == nullptr || latest.get() == verified_by) return;
+  EndIfRejected(connection, FindChainProblem(*connection, latest.get()));
+}
+
+void WatchedConnections::Remove(const Pointer& connection) {
+  const ForkSafeLock lock(mutex_);
+  connections_.erase(connection);
+}
+
+void WatchedConnections::EndIfRejected(const Pointer& connection, const std::string& problem) {
+  if (problem.empty()) return;
+  const ForkSafeLock lock(mutex_);
+  if (connections_.erase(connection) == 0) return;  // its descriptor may have been reused
+  connection->problem = problem;
+  connection->is_rejected = true;
+  ::shutdown(connection->socket, SHUT_RDWR);
+}
+
+RevocationWatch::RevocationWatch(std::shared_ptr<WatchedConnections> watched,
+                                 const SSL_CTX* context, const PeerCheck& check, int socket)
+    : watched_(std::move(watched)), connection_(std::make_shared<WatchedConnection>()) {
+  connection_->chain = check.accepted;
+  connection_->rules = check.rules();
+  connection_->rules.ignores_expiry = true;
   connection_->socket = socket;
-  PerProcess<WatchedConnections>().Add(connection_);
+  watched_->Add(connection_, context);
 }
 
 RevocationWatch::~RevocationWatch() {
-  PerProcess<WatchedConnections>().Remove(connection_);
+  watched_->Remove(connection_);
 }
 
 const char* RevocationWatch::problem() const {
-  return connection_->problem;
+  return connection_->is_rejected ? connection_->problem.c_str() : nullptr;
 }
 
 }  // namespace quorate::tls

@@ -8,6 +8,9 @@
 #include <algorithm>
 #include <cstddef>
 #include <memory>
+#include <utility>
+
+#include "client/tls/verification.h"
 
 namespace quorate::tls {
 namespace {
@@ -19,10 +22,6 @@ constexpr std::string_view kSignatureContext =
 static_assert(kSignatureContext.size() > 64);
 constexpr std::size_t kSignatureLengthBytes = 2;
 
-struct FreeChain {
-  void operator()(STACK_OF(X509) * chain) const { sk_X509_pop_free(chain, X509_free); }
-};
-using Chain = std::unique_ptr<STACK_OF(X509), FreeChain>;
 using DigestContext = std::unique_ptr<EVP_MD_CTX, decltype(&EVP_MD_CTX_free)>;
 
 const unsigned char* Unsigned(std::string_view bytes) {
@@ -64,35 +63,26 @@ void AppendDer(const X509* certificate, std::string& out) {
   OPENSSL_free(der);
 }
 
-// Returns null unless `der` consists of one or more certificates.
+// Empty unless `der` consists of one or more certificates.
 Chain ParseChain(std::string_view der) {
-  Chain chain(sk_X509_new_null());
+  Chain chain;
   const unsigned char* next = Unsigned(der);
   const unsigned char* const end = next + der.size();
-  do {
-    X509* const certificate = d2i_X509(nullptr, &next, end - next);
-    if (certificate == nullptr || sk_X509_push(chain.get(), certificate) <= 0) {
-      X509_free(certificate);
-      return nullptr;
-    }
-  } while (next != end);
+  while (next != end) {
+    SharedCertificate certificate = Own(d2i_X509(nullptr, &next, end - next));
+    if (certificate == nullptr) return {};
+    chain.push_back(std::move(certificate));
+  }
   return chain;
 }
 
-// The store's callback applies the revocation lists.
-std::optional<Date> VerifyChain(X509_STORE* trusted, const Chain& chain) {
-  const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),
-                                                                              &X509_STORE_CTX_free);
-  if (X509_STORE_CTX_init(check.get(), trusted, sk_X509_value(chain.get(), 0), chain.get()) != 1 ||
-      X509_STORE_CTX_set_default(check.get(), "ssl_server") != 1 ||
-      X509_verify_cert(check.get()) != 1) {
-    return std::nullopt;
-  }
-  const STACK_OF(X509)* const verified = X509_STORE_CTX_get0_chain(check.get());
+// Empty if the chain is not trusted.
+std::optional<Date> TrustedUntil(const Credentials& verifier, const Chain& chain) {
+  const auto verified = VerifyChain(verifier.context(), chain, {.of_server = true});
+  if (!verified) return std::nullopt;
   Date expiry = Date::max();
-  for (int i = 0; i < sk_X509_num(verified); ++i) {
-    expiry = std::min(expiry, Describe(*sk_X509_value(verified, i)).not_after);
-  }
+  for (const SharedCertificate& one : *verified)
+    expiry = std::min(expiry, Describe(*one).not_after);
   return expiry;
 }
 
@@ -104,12 +94,7 @@ std::optional<std::string> SignMessage(const Credentials& signer, std::string_vi
   if (!raw) return std::nullopt;
   std::string signature{static_cast<char>(raw->size() >> 8), static_cast<char>(raw->size())};
   signature += *raw;
-  AppendDer(SSL_CTX_get0_certificate(context), signature);
-  STACK_OF(X509)* intermediates = nullptr;
-  SSL_CTX_get0_chain_certs(context, &intermediates);
-  for (int i = 0; i < sk_X509_num(intermediates); ++i) {
-    AppendDer(sk_X509_value(intermediates, i), signature);
-  }
+  for (const SharedCertificate& one : OwnChain(context)) AppendDer(one.get(), signature);
   return signature;
 }
 
@@ -120,10 +105,10 @@ std::optional<Date> VerifyMessage(const Credentials& verifier, const VerifyPolic
   signature.remove_prefix(kSignatureLengthBytes);
   if (signature.size() < raw_size) return std::nullopt;
   std::optional<Date> expiry;
-  if (const Chain chain = ParseChain(signature.substr(raw_size))) {
+  if (const Chain chain = ParseChain(signature.substr(raw_size)); !chain.empty()) {
     // The chain comes first, because an untrusted key could be very expensive to use.
-    expiry = VerifyChain(SSL_CTX_get_cert_store(verifier.context()), chain);
-    X509* const signer = sk_X509_value(chain.get(), 0);
+    expiry = TrustedUntil(verifier, chain);
+    X509* const signer = chain.front().get();
     const bool valid = expiry && ValidateCertificate(*signer, policy) &&
                        VerifyRaw(X509_get0_pubkey(signer), message, signature.substr(0, raw_size));
     if (!valid) expiry.reset();

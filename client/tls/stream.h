@@ -6,9 +6,12 @@
 //   failure_reasons.h     why a TLS connection has failed
 //   pipe.h                a connection inside one process. pipe_listener.h opens it
 //   credentials.h         loads and reloads the CA, certificate and key files
+//   credentials_cache.h   shares them within a process
+//   certificate_file.h    the parts of a CA file. unusable_text.h describes the unusable ones
+//   verification.h        which certificates are trusted
 //   certificate.h         the identity in a certificate, and which identities are accepted
 //   revocation.h          certificate revocation lists
-//   revocation_watch.h    ends the open connections of revoked certificates and removed CAs
+//   revocation_watch.h    ends open connections whose certificates are no longer trusted
 //   certificate_expiry.h  when certificates and revocation lists expire
 //   signature.h           signs messages with a certificate's key, and verifies them
 //   alpn.h                negotiates HTTP/2
@@ -43,7 +46,7 @@ inline constexpr unsigned char kHandshakePrefix[] = {0x16, 0x03};
 
 // Never blocks and never raises SIGPIPE. Unlike asio::ssl::stream, it lets OpenSSL use the socket
 // directly, so it avoids copies and holds no buffers while idle. It breaks once the other side's
-// certificate is revoked (revocation_watch.h). Not thread-safe.
+// certificate is no longer trusted (revocation_watch.h). Not thread-safe.
 class Stream {
  public:
   using Socket = boost::asio::ip::tcp::socket;

@@ -1,4 +1,5 @@
-// Finds the nodes whose certificates expire soon or have lost an advertised host.
+// Finds the nodes whose certificates expire soon or have lost an advertised host, or whose CA file
+// has an unusable part.
 #include <chrono>
 #include <optional>
 #include <string>
@@ -18,6 +19,21 @@ std::optional<std::chrono::seconds> TimeLeftIfExpiring(const Json& sample, const
 }
 
 }  // namespace
+
+void FindUnusableAuthorities(const Histories& nodes, Findings& findings) {
+  for (const NodeHistory& node : nodes) {
+    if (!node.has_history()) continue;
+    for (const Json& error : node.samples().back().json->value("authority_errors", Json::array())) {
+      findings.push_back(
+          {Kind::kCertificate,
+           NameOf(node) + ": a part of its CA file is unusable, so revocations may be missing. " +
+               Escape(error.get<std::string>()),
+           "convert or remove that part, and check the file with `quorate certs show FILE`. The "
+           "node reloads it without a restart",
+           {node.id()}});
+    }
+  }
+}
 
 void FindLostCertificateHosts(const Histories& nodes, Findings& findings) {
   for (const NodeHistory& node : nodes) {

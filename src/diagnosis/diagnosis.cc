@@ -67,6 +67,7 @@ Findings Diagnose(const Histories& nodes) {
                           FindEtcdWithoutHistory,
                           FindOverdueBackup,
                           FindClockSkew,
+                          FindUnusableAuthorities,
                           FindLostCertificateHosts,
                           FindExpiringCertificates,
                           FindDisplacedLeader,

@@ -95,6 +95,7 @@ void FindDelayingRequests(const Histories& nodes, Findings& findings);
 void FindHotClients(const Histories& nodes, Findings& findings);
 void FindStaleNodes(const Histories& nodes, Findings& findings);
 void FindClockSkew(const Histories& nodes, Findings& findings);
+void FindUnusableAuthorities(const Histories& nodes, Findings& findings);
 void FindLostCertificateHosts(const Histories& nodes, Findings& findings);
 void FindExpiringCertificates(const Histories& nodes, Findings& findings);
 void FindExpiringClientCertificates(const Histories& nodes, Findings& findings);

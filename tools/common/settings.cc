@@ -55,7 +55,7 @@ Options Settings::client_options() const {
   for (std::string* path : {&options.tls.authority, &options.tls.certificate, &options.tls.key}) {
     *path = KeepPemFile(*path);
   }
-  WarnOfExpiringCertificate(tls.certificate);
+  WarnOfCertificateFiles(tls.authority, tls.certificate);
   options.traceparent = traceparent;
   // Set by programs that trace what they start, for all of it: a malformed one is their business.
   const char* const inherited = std::getenv("TRACEPARENT");

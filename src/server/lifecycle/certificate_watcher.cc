@@ -4,6 +4,7 @@
 #include <chrono>
 #include <memory>
 #include <span>
+#include <utility>
 
 #include "client/common/expiry.h"
 #include "src/server/config/options.h"
@@ -66,7 +67,7 @@ void CertificateWatcher::CheckFiles(FileSet& set, bool immediately) {
         check->reloaded = immediately ? security->Reload() : security->ReloadIfStable();
         check->expiries = *security->FindExpiries();
       },
-      [this, &set, check] {
+      [this, &set, check, immediately] {
         const tls::Files& files = set.security->options().files;
         if (!check->reloaded) {
           log_.Error(
@@ -80,6 +81,7 @@ void CertificateWatcher::CheckFiles(FileSet& set, bool immediately) {
               {{"ends", tls::FormatDate(check->expiries.own.at)}, {"file", files.certificate}});
           CheckHosts(set);
         }
+        CheckAuthority(set, /*repeats_errors=*/immediately);
         set.expiries = check->expiries;
         UpdateMetrics();
         WarnIfExpiring(files, check->expiries, set.next_warnings);
@@ -103,17 +105,34 @@ void CertificateWatcher::CheckHosts(FileSet& set) {
   }
 }
 
+void CertificateWatcher::CheckAuthority(FileSet& set, bool repeats_errors) {
+  const auto credentials = set.security->credentials();
+  std::vector<std::string> errors;
+  for (const auto& part : credentials->authority().unusable) {
+    errors.push_back(set.security->options().files.ca + ": " + part.reason);
+  }
+  if (errors == set.authority_errors && !repeats_errors) return;
+  for (const std::string& error : errors) {
+    log_.Error("a part of the CA file is unusable, so revocations may be missing",
+               {{"reason", error}});
+  }
+  set.authority_errors = std::move(errors);
+}
+
 // The metrics have the earliest dates of all files, so that one alert covers them.
 void CertificateWatcher::UpdateMetrics() {
   metrics_.own_certificates = {};
   metrics_.authorities = {};
   metrics_.lost_hosts.clear();
+  metrics_.authority_errors.clear();
   for (const FileSet& set : sets_) {
     if (!set.expiries) continue;
     MergeDates({&set.expiries->own, 1}, metrics_.own_certificates);
     KeepEarlierDate(metrics_.own_certificates.expiry, set.expiries->chain);
     MergeDates(set.expiries->authorities, metrics_.authorities);
     metrics_.lost_hosts.insert(set.lost_hosts.begin(), set.lost_hosts.end());
+    if (!set.authority_errors.empty())
+      metrics_.authority_errors.insert(set.authority_errors.front());
   }
 }
 

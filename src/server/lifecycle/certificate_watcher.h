@@ -1,5 +1,5 @@
-// Reloads the TLS files when they change, and reports certificates that are about to expire or have
-// lost an advertised host.
+// Reloads the TLS files when they change, and reports unusable parts of a CA file, and certificates
+// that are about to expire or have lost an advertised host.
 #pragma once
 
 #include <optional>
@@ -47,12 +47,14 @@ class CertificateWatcher {
     // reported, because clients may verify another name.
     std::set<std::string> certified_hosts{};
     std::set<std::string> lost_hosts{};
+    std::vector<std::string> authority_errors{};  // one for each unusable part of the CA file
     std::optional<tls::Expiries> expiries{};
     NextWarnings next_warnings{};
   };
 
   void CheckFiles(FileSet& set, bool immediately);
   void CheckHosts(FileSet& set);
+  void CheckAuthority(FileSet& set, bool repeats_errors);
   void UpdateMetrics();
   void WarnIfExpiring(const tls::Files& files, const tls::Expiries& expiries, NextWarnings& next);
 

@@ -131,7 +131,8 @@ struct Metrics {
   };
   CertificateDates own_certificates{};  // `expiry` includes their chains
   CertificateDates authorities{};
-  std::set<std::string> lost_hosts;  // advertised, but missing from a reloaded certificate
+  std::set<std::string> lost_hosts;        // advertised, but missing from a reloaded certificate
+  std::set<std::string> authority_errors;  // the first unusable part of each CA file
   // These four are gauges.
   struct Keys {
     std::uint64_t count;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "client/proto/frame.h"
+#include "client/tls/credentials_cache.h"
 #include "src/server/util/clock.h"
 #include "storage/state/access/access_control.h"
 
@@ -144,6 +145,10 @@ tls::Stream TransportSecurity::Dial(Tcp::socket socket, raft::NodeId member, boo
   if (credentials_ == nullptr || plain) return tls::Stream(std::move(socket));
   return tls::Stream::Dialled(std::move(socket), credentials_->Get(),
                               {.cluster = identity_.cluster, .member = member});
+}
+
+void TransportSecurity::LendCredentials() const {
+  if (credentials_ != nullptr) tls::LendCredentials(options_.files, credentials_);
 }
 
 std::shared_ptr<const tls::Credentials> TransportSecurity::credentials() const {

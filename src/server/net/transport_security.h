@@ -77,6 +77,9 @@ class TransportSecurity {
   // True if a member that does not use TLS may be dialled in plaintext.
   bool may_dial_plaintext() const { return options_.allow_plaintext; }
 
+  // Makes this process's clients, such as those of the gateways, use the node's credentials.
+  void LendCredentials() const;
+
   const TlsOptions& options() const { return options_; }
   // Null without TLS.
   std::shared_ptr<const tls::Credentials> credentials() const;

@@ -290,6 +290,7 @@ void AddCertificateFields(const Metrics& metrics, std::chrono::duration<double> 
   add_days(expiring, "authority_days", metrics.authorities.warned_expiry);
   second["expiring"] = std::move(expiring);
   if (!metrics.lost_hosts.empty()) second["lost_hosts"] = metrics.lost_hosts;
+  if (!metrics.authority_errors.empty()) second["authority_errors"] = metrics.authority_errors;
 }
 
 }  // namespace

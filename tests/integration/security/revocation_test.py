@@ -1,5 +1,6 @@
 """Loading a revocation ends the open connections of that certificate on every port, and no others."""
 
+import base64
 import http.client
 import json
 import shutil
@@ -140,6 +141,30 @@ class Revocation(unittest.TestCase):
         self.assertTrue(ends(opened))
         with self.assertRaises((wire.NotSent, wire.Lost)):
             self.native("leaver").put(b"k", b"v")
+
+    def test_a_list_in_der_applies_beside_an_unusable_part_and_a_wrong_key(self):
+        self.start()
+        opened, stayer = self.native("leaver").socket, self.native("stayer")
+        copy = shutil.copytree(self.certs, self.cluster.directory / "copy")
+        self.revoke("leaver", copy)
+        der = base64.b64decode((copy / "authority.crt").read_text().split("-----")[-3])
+        trusted = (self.certs / "authority.pem").read_bytes()
+        (copy / "authority.crt").write_bytes(trusted + b"-----BEGIN X509 CRL-----\nMIIB\n" + der)
+        shutil.copy(self.certs / "stayer.key", self.certs / "member1.key")
+        (copy / "authority.crt").replace(self.certs / "authority.crt")
+        self.reload()
+        self.assertTrue(ends(opened))
+        self.assertTrue(stayer.put(b"k", b"v", TIMEOUT * 1000).ok)
+        self.node.wait_logged("a part of the CA file is unusable.*openssl crl")
+
+        self.node.terminate()
+        shutil.copy(copy / "member1.key", self.certs)
+        self.node.start()
+        self.cluster.wait_ready()
+        with self.assertRaises((wire.NotSent, wire.Lost)):
+            self.native("leaver").put(b"k", b"v")
+        wait_until(lambda: b"openssl crl" in self.cluster.quorate("doctor")[1], TIMEOUT, self.cluster.logs)
+        self.assertIn(b"warning: ", self.cluster.quorate("get", "k")[2])
 
     def test_no_session_can_be_resumed(self):
         self.start()

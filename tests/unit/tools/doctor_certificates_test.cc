@@ -34,6 +34,10 @@ TEST(DoctorCertificates, FollowsTheWarningPeriodOfTheNode) {
   }
 }
 
+TEST(DoctorCertificates, ReportsAnUnusablePartOfTheCaFile) {
+  EXPECT_TRUE(Reports(Kind::kCertificate, {{"authority_errors", Json::array({"ca.crt: line 3"})}}));
+}
+
 TEST(DoctorCertificates, AConnectionMayOutlastAShortLivedCertificate) {
   EXPECT_FALSE(ReportsClient(24, 7, 0));
   EXPECT_TRUE(ReportsClient(24, 5, 0));

@@ -4,15 +4,18 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <filesystem>
 #include <fstream>
 #include <memory>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "client/net/tls_dialer.h"
 #include "client/tls/certificate_expiry.h"
 #include "client/tls/credentials.h"
+#include "client/tls/verification.h"
 #include "gtest/gtest.h"
 #include "quorate/client.h"
 #include "tools/auth/certificate_authority.h"
@@ -183,6 +186,98 @@ TEST_F(TlsFiles, AListRevokesAllThatAnIntermediateHasIssued) {
   }
 }
 
+TEST_F(TlsFiles, ExpiryIsIgnoredOnlyOnRequestAndHidesNoRevocation) {
+  constexpr const char* kPast = "200101000000Z";
+  const Issued root = Issue("ca", nullptr, kPast);
+  const Issued expired = Issue("member", &root, kPast);
+  const auto verdict = [&](const std::string& trusted, bool ignores_expiry) {
+    Write(trusted, member_);
+    const auto verified = VerifyChain(Credentials::Load(files_).value()->context(),
+                                      {expired.certificate}, {.ignores_expiry = ignores_expiry});
+    return verified ? X509_V_OK : verified.error().code;
+  };
+  EXPECT_EQ(verdict(root.pem(), false), X509_V_ERR_CERT_HAS_EXPIRED);
+  EXPECT_EQ(verdict(root.pem(), true), X509_V_OK);
+  EXPECT_EQ(verdict(root.pem() + List(root), true), X509_V_ERR_CERT_REVOKED);
+  EXPECT_NE(verdict(ca_.pem(), true), X509_V_OK);
+}
+
+// Such as "1 2 0" for one certificate, two lists and no unusable part.
+std::string CountParts(const std::string& bytes) {
+  const CertificateFile file = ParseCertificateFile(bytes);
+  return std::to_string(file.certificates.size()) + " " + std::to_string(file.lists.size()) + " " +
+         std::to_string(file.unusable.size());
+}
+
+std::string DerOfList(const std::string& pem) {
+  const CertificateFile file = ParseCertificateFile(pem);
+  return Pem([&](BIO* out) { i2d_X509_CRL_bio(out, file.lists.at(0).get()); });
+}
+
+std::string PrefixLines(const std::string& prefix, const std::string& text) {
+  std::string result;
+  for (const char c : text) {
+    if (result.empty() || result.back() == '\n') result += prefix;
+    result += c;
+  }
+  return result;
+}
+
+TEST_F(TlsFiles, ListsApplyInPemAndDerAtAnyPosition) {
+  const std::string ca = ca_.pem();
+  const std::string pem = List(ca_);
+  const std::string der = DerOfList(pem);
+  EXPECT_EQ(CountParts(der + ca + der + der + pem + "a comment" + der), "1 5 0");
+  EXPECT_EQ(CountParts(ca.substr(0, ca.size() - 1) + pem), "1 1 0") << "no line end";
+  EXPECT_EQ(CountParts("\xef\xbb\xbf" + ca + "\xef\xbb\xbf" + ca + pem), "2 1 0");
+  EXPECT_EQ(CountParts(ca + pem.substr(0, 100) + pem + der.substr(0, 40) + der), "1 2 2");
+  EXPECT_EQ(RejectionReason(ca + der), "has been revoked");
+  EXPECT_EQ(RejectionReason(ca.substr(0, 100) + "\n" + ca + pem), "has been revoked");
+}
+
+TEST_F(TlsFiles, CommentsAndKeysAreNoError) {
+  const CertificateFile listed = ParseCertificateFile(List(ca_));
+  for (const std::string& text :
+       {Pem([&](BIO* out) { X509_CRL_print(out, listed.lists.at(0).get()); }),
+        Pem([&](BIO* out) { X509_print(out, ca_.certificate.get()); }), Pem(ca_.key),
+        PrefixLines("# ", member_.pem() + List(ca_)), std::string("0 Z\xfcrich\r\n\n"),
+        std::string(64, 'A') + "\n"}) {
+    EXPECT_EQ(CountParts(text + ca_.pem() + text), "1 0 0") << text;
+  }
+}
+
+TEST_F(TlsFiles, AnUnusablePartNamesItsLineAndItsConversion) {
+  const std::string ca = ca_.pem();
+  const std::string list = List(ca_);
+  std::string utf16;
+  for (const char c : list) utf16.append({c, '\0'});
+  const std::vector<std::pair<std::string, std::string>> cases = {
+      {Pem([&](BIO* out) { i2d_X509_bio(out, ca_.certificate.get()); }), "x509 -inform DER"},
+      {DerOfList(list).substr(0, 60), "crl -inform DER"},
+      {utf16, "iconv"},
+      {"-----BEGIN PKCS7-----\nMAA=\n-----END PKCS7-----\n", "openssl pkcs7"},
+      {list.substr(0, 100), "openssl crl -in"},
+      {PrefixLines("  ", ca), "indented"},
+      {list.substr(list.find('\n') + 1, 65), "base64 -d"}};
+  const std::string line = "line " + std::to_string(std::ranges::count(ca, '\n') + 1) + " ";
+  for (const auto& [part, command] : cases) {
+    const CertificateFile file = ParseCertificateFile(std::string(ca).append(part).append(list));
+    EXPECT_EQ(file.certificates.size(), 1U) << command;
+    EXPECT_EQ(file.lists.size(), 1U) << command;
+    ASSERT_EQ(file.unusable.size(), 1U) << command;
+    const std::string& reason = file.unusable.front().reason;
+    EXPECT_TRUE(reason.starts_with(line)) << reason;
+    EXPECT_NE(reason.find(command), std::string::npos) << reason;
+  }
+}
+
+TEST_F(TlsFiles, AClientWarnsOnceOfAnUnusablePart) {
+  std::ofstream(files_.ca) << ca_.pem() << List(ca_).substr(0, 100);
+  internal::TlsDialer dialer(Tls{.authority = files_.ca});
+  EXPECT_TRUE(dialer.TakeWarning(Now()).value_or("").starts_with(files_.ca + ": line "));
+  EXPECT_FALSE(dialer.TakeWarning(Now() + std::chrono::hours(1)));
+}
+
 TEST_F(TlsFiles, FarDatesAreReadCorrectly) {
   const Issued root = Issue("ca", nullptr, "99991231235959Z");
   Write(root.pem(), Issue("member", &root, "23000101000000Z"));
@@ -240,7 +335,7 @@ TEST_F(TlsFiles, AClientWarnsDailyAndFollowsReloads) {
   internal::TlsDialer dialer(IssueClient(directory_, 365));
   Date now = Now();
   const auto after = [&](std::chrono::seconds time) {
-    return dialer.TakeExpiryWarning(now += time).value_or("");
+    return dialer.TakeWarning(now += time).value_or("");
   };
   EXPECT_EQ(after(0s), "");
   EXPECT_NE(after(336 * 24h).find("shop.crt expires in 29 days"), std::string::npos);
@@ -258,11 +353,11 @@ TEST_F(TlsFiles, WarningsScaleWithTheLifetime) {
   using namespace std::chrono_literals;
   internal::TlsDialer dialer(IssueClient(directory_, 1));  // 36 hours, and backdated by one
   const Date issued = Now();
-  EXPECT_FALSE(dialer.TakeExpiryWarning(issued));
-  EXPECT_FALSE(dialer.TakeExpiryWarning(issued + 26h));
-  EXPECT_TRUE(dialer.TakeExpiryWarning(issued + 27h));
-  EXPECT_FALSE(dialer.TakeExpiryWarning(issued + 29h));
-  EXPECT_TRUE(dialer.TakeExpiryWarning(issued + 30h));
+  EXPECT_FALSE(dialer.TakeWarning(issued));
+  EXPECT_FALSE(dialer.TakeWarning(issued + 26h));
+  EXPECT_TRUE(dialer.TakeWarning(issued + 27h));
+  EXPECT_FALSE(dialer.TakeWarning(issued + 29h));
+  EXPECT_TRUE(dialer.TakeWarning(issued + 30h));
 }
 
 TEST_F(TlsFiles, ANewShortLivedCertificateDoesNotHideAnExpiringOne) {

@@ -397,9 +397,9 @@ TEST(Tls, AMemberKeepsItsCertificateWhenTheNewOneWouldCutItOff) {
   const Files revoked = prod.Member(1);
   prod.Revoke(revoked);
   EXPECT_HAS(take(revoked), "the certificate has been revoked");
-  EXPECT_EQ((*kept)->Get(), first);
+  EXPECT_EQ((*kept)->Get()->own_certificate()->serial, first->own_certificate()->serial);
   EXPECT_EQ(take(prod.Member(1)), "");
-  EXPECT_NE((*kept)->Get(), first);
+  EXPECT_NE((*kept)->Get()->own_certificate()->serial, first->own_certificate()->serial);
 }
 
 TEST(Tls, FilesAreForNobodyElseToRead) {
@@ -411,7 +411,7 @@ TEST(Tls, FilesAreForNobodyElseToRead) {
     EXPECT_EQ(entry.status().permissions() & others, std::filesystem::perms::none) << entry.path();
     ++files;
   }
-  EXPECT_EQ(files, 4);
+  EXPECT_EQ(files, 5);
 }
 
 TEST(Tls, WrongFilesAreNamed) {
