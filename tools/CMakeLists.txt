@@ -2,7 +2,7 @@
 quorate_library(quorate_tools
   completion.cc foreign_usage.cc
   auth/authority_lock.cc auth/certificate_authority.cc auth/certs.cc auth/certs_create.cc auth/pem_files.cc
-  auth/replaced_certificates.cc auth/session.cc auth/session_list.cc
+  auth/issued_certificates.cc auth/session.cc auth/session_list.cc
   auth/show_access.cc auth/users_and_roles.cc
   backup/backup.cc backup/backup_file.cc backup/backup_series.cc backup/backup_source.cc
   backup/directory_lock.cc backup/read_back.cc

@@ -5,7 +5,7 @@
 //   certs.cc                 certs: creates, revokes and prints TLS certificates
 //   certs_create.h           certs create: decides which certificates to issue or renew
 //   certificate_authority.h  the CA that both use
-//   replaced_certificates.h  the earlier certificates of each name, for its revocation
+//   issued_certificates.h    all certificates of each name, for its revocation
 //   pem_files.h              reads and writes the CA's files
 //   authority_lock.h         serializes parallel runs of certs
 //   session.cc               session revoke: ends client sessions
@@ -21,9 +21,13 @@
 #include <vector>
 
 #include "client/common/quantity.h"
+#include "client/common/validation.h"
 #include "client/tls/certificate.h"
+#include "client/tls/certificate_file.h"
 
 namespace quorate::tools {
+
+class IssuedCertificates;
 
 // A minimal certificate authority (CA) for one cluster. Its key, its certificate and the
 // certificates that it issues are PEM files in one directory. New files are readable only by their
@@ -41,8 +45,14 @@ class CertificateAuthority {
   // that OpenOrCreate() writes.
   std::string cluster() const;
 
-  // Writes DIRECTORY/NAME.crt and NAME.key, replacing existing files, and returns DIRECTORY/NAME.
-  // `hosts` are the DNS names and IP addresses of a member, and may be empty for a client.
+  // Records the certificates in the directory that this CA has signed but not recorded, such as
+  // those of earlier releases. The caller holds the AuthorityLock. Returns an error message, or an
+  // empty string on success.
+  std::string RecordExistingCertificates() const;
+
+  // Records a new certificate, writes DIRECTORY/NAME.crt and NAME.key, replacing existing files,
+  // and returns DIRECTORY/NAME. `hosts` are the DNS names and IP addresses of a member, and may be
+  // empty for a client.
   Parsed<std::string> Issue(const std::string& name, const tls::Identity& role,
                             const std::vector<std::string>& hosts,
                             std::chrono::hours validity) const;
@@ -55,9 +65,9 @@ class CertificateAuthority {
                             const std::vector<std::string>& hosts,
                             std::chrono::hours validity) const;
 
-  // Adds the certificate in each NAME.crt, and those that Renew() has replaced, to the revocation
-  // list (CRL), which follows the certificates in authority.crt. Returns an empty string on
-  // success. Otherwise it returns the error message and leaves the list unchanged.
+  // Adds every certificate of each name to the revocation list (CRL), which follows the
+  // certificates in authority.crt. Returns an empty string on success. Otherwise it returns the
+  // error message and leaves the list unchanged.
   std::string Revoke(const std::vector<std::string>& names) const;
 
   // Copies the certificates of authority.crt to authority.pem, unless that file is up to date. It
@@ -68,10 +78,9 @@ class CertificateAuthority {
  private:
   struct OpenSslDeleter {
     void operator()(EVP_PKEY* key) const { EVP_PKEY_free(key); }
-    void operator()(X509* certificate) const { X509_free(certificate); }
   };
   using Key = std::unique_ptr<EVP_PKEY, OpenSslDeleter>;
-  using Certificate = std::unique_ptr<X509, OpenSslDeleter>;
+  using Certificate = tls::SharedCertificate;
   struct CertificateSpec;
 
   CertificateAuthority() = default;
@@ -81,7 +90,11 @@ class CertificateAuthority {
   static Parsed<std::string> Write(const std::string& path, X509& certificate, EVP_PKEY& key);
   Parsed<Certificate> Read(const std::string& name) const;
   Parsed<std::string> IssueWithNewKey(const CertificateSpec& spec) const;
-  std::string AddNameToCrl(const std::string& name, ASN1_TIME* since, X509_CRL& list) const;
+  bool HasIssued(X509& certificate) const;
+  Validation<> AddFileToRecord(const std::string& name, const std::string& suffix,
+                               IssuedCertificates& record) const;
+  Parsed<IssuedCertificates> ReadCompleteRecord() const;
+  Validation<> CompleteRecordOf(const std::string& name, IssuedCertificates& record) const;
 
   std::string directory_;
   Key key_;

@@ -1,6 +1,4 @@
 // quorate certs: creates, revokes and prints the TLS certificates of a cluster.
-#include <openssl/pem.h>
-
 #include <cstdio>
 #include <memory>
 #include <string>
@@ -9,8 +7,8 @@
 #include "tools/auth/authority_lock.h"
 #include "tools/auth/certificate_authority.h"
 #include "tools/auth/certs_create.h"
+#include "tools/auth/pem_files.h"
 #include "tools/common/command.h"
-#include "tools/common/credential_files.h"
 #include "tools/common/output.h"
 
 namespace quorate::tools {
@@ -83,29 +81,21 @@ void Print(const tls::RevocationList& list) {
 }
 
 ExitCode ShowCertificates(const Settings& settings, const std::string& path) {
-  if (const auto valid = ValidatePemInput(path); !valid) {
-    return PrintError(valid.error()), kExitOther;
-  }
-  const std::unique_ptr<std::FILE, int (*)(std::FILE*)> file(
-      std::fopen(KeepPemFile(path).c_str(), "re"), &std::fclose);
-  if (!file) return PrintError(path + " cannot be read"), kExitOther;
-  bool ok = true;
-  int count = 0;
-  while (X509* const read = PEM_read_X509(file.get(), nullptr, nullptr, nullptr)) {
-    const std::unique_ptr<X509, decltype(&X509_free)> certificate(read, &X509_free);
+  const auto file = ReadCertificates(path);
+  if (!file) return PrintError(file.error()), kExitOther;
+  bool ok = !file->certificates.empty() && file->unusable.empty();
+  for (const tls::SharedCertificate& certificate : file->certificates) {
     const tls::Certificate info = tls::Describe(*certificate);
     settings.json ? PrintJson(AsJson(info)) : Print(info);
     ok = ok && info.not_after > tls::Now();
-    ++count;
   }
-  std::rewind(file.get());
-  while (X509_CRL* const read = PEM_read_X509_CRL(file.get(), nullptr, nullptr, nullptr)) {
-    const std::unique_ptr<X509_CRL, decltype(&X509_CRL_free)> list(read, &X509_CRL_free);
+  for (const tls::SharedList& list : file->lists) {
     const tls::RevocationList info = tls::Describe(*list);
     settings.json ? PrintJson(AsJson(info)) : Print(info);
   }
-  if (count == 0) PrintError(path + " contains no PEM certificate");
-  return ok && count > 0 ? kExitOk : kExitOther;
+  PrintUnusableParts(path, *file);
+  if (file->certificates.empty()) PrintError(path + " contains no PEM certificate");
+  return ok ? kExitOk : kExitOther;
 }
 
 }  // namespace
@@ -168,14 +158,14 @@ std::vector<Command> AddCerts(Syntax app) {
       .Required()
       .NotInConfig();
   revoke.Footer(
-      "Each name's current certificate is revoked, with those that its renewals have replaced.\n"
+      "Every certificate that the CA has issued for a name is revoked, even if its file is gone.\n"
       "The revocation list is stored in authority.crt, after the CA certificate.\n"
       "Examples:\n"
       "  quorate certs revoke certs shop member4");
   Syntax show = certs.Subcommand("show", "Show the certificates and revocation lists in a file");
   show.Option("file", arguments->file, "PEM file").Required().NotInConfig();
   show.Footer(
-      "Exit codes: 0 success, 1 a certificate has expired or none could be read.\n"
+      "Exit codes: 0 success, 1 an expired certificate, an unusable part or no certificate.\n"
       "Examples:\n"
       "  quorate certs show certs/member1.crt\n"
       "  quorate certs show certs/authority.crt --json");

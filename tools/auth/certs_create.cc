@@ -12,6 +12,7 @@
 
 #include "tools/auth/authority_lock.h"
 #include "tools/auth/certificate_authority.h"
+#include "tools/auth/issued_certificates.h"
 #include "tools/common/output.h"
 
 namespace quorate::tools {
@@ -22,9 +23,7 @@ struct CertificateRequest {
   std::vector<std::string> hosts{};
   bool id_from_position = false;
 
-  std::string name() const {
-    return role.member != 0 ? "member" + std::to_string(role.member) : role.client;
-  }
+  std::string name() const { return CertificateNameOf(role); }
 };
 using CertificateRequests = std::vector<CertificateRequest>;
 
@@ -215,7 +214,9 @@ ExitCode CreateCertificates(const CertsCreateArguments& arguments) {
     }
     cluster = ca_cluster;
   }
-  if (const std::string error = authority->ExportCertificates(); !error.empty()) {
+  for (const std::string& error :
+       {authority->ExportCertificates(), authority->RecordExistingCertificates()}) {
+    if (error.empty()) continue;
     PrintError(error);
     if (lock.error().empty()) return kExitOther;  // the directory is not read-only
   }

@@ -8,11 +8,25 @@
 #include <cstring>
 #include <filesystem>
 #include <fstream>
+#include <vector>
 
 #include "tools/common/credential_files.h"
+#include "tools/common/output.h"
 #include "tools/common/replaced_file.h"
 
 namespace quorate::tools {
+namespace {
+
+template <typename Part, typename Write>
+std::string PartsAsPem(const std::vector<Part>& parts, Write write) {
+  const std::unique_ptr<BIO, decltype(&BIO_free)> out(BIO_new(BIO_s_mem()), &BIO_free);
+  for (const Part& part : parts) write(out.get(), part.get());
+  char* data = nullptr;
+  const long size = BIO_get_mem_data(out.get(), &data);
+  return size > 0 ? std::string(data, static_cast<std::size_t>(size)) : std::string();
+}
+
+}  // namespace
 
 std::string DescribeErrno(const std::string& path) {
   return path + ": " + std::strerror(errno);
@@ -25,23 +39,26 @@ Parsed<PemFile> OpenPemFile(const std::string& path) {
   return file;
 }
 
-Parsed<OwnedPemEntries> ReadPemEntries(const std::string& path) {
-  const Parsed<PemFile> file = OpenPemFile(path);
-  if (!file) return tl::make_unexpected(file.error());
-  OwnedPemEntries entries(PEM_X509_INFO_read(file->get(), nullptr, nullptr, nullptr));
-  if (!entries) return tl::make_unexpected(path + " is not PEM");
-  return entries;
+Parsed<tls::CertificateFile> ReadCertificates(const std::string& path) {
+  return tls::ReadCertificateFile(KeepPemFile(path)).map_error([&path](const std::string& reason) {
+    return path + ": " + reason;
+  });
 }
 
-std::string CertificatesAsPem(const PemEntries& entries) {
-  const std::unique_ptr<BIO, decltype(&BIO_free)> out(BIO_new(BIO_s_mem()), &BIO_free);
-  for (int i = 0; i < sk_X509_INFO_num(&entries); ++i) {
-    if (const X509* certificate = sk_X509_INFO_value(&entries, i)->x509)
-      PEM_write_bio_X509(out.get(), certificate);
+void PrintUnusableParts(const std::string& path, const tls::CertificateFile& file) {
+  for (const auto& part : file.unusable) PrintError(path + ": " + part.reason);
+}
+
+std::string CertificatesAsPem(const tls::CertificateFile& file) {
+  return PartsAsPem(file.certificates, PEM_write_bio_X509);
+}
+
+std::string AllPartsAsPem(const tls::CertificateFile& file) {
+  std::string text = CertificatesAsPem(file) + PartsAsPem(file.lists, PEM_write_bio_X509_CRL);
+  for (const auto& part : file.unusable) {
+    text.append(part.bytes).append(part.bytes.ends_with('\n') ? "" : "\n");
   }
-  char* data = nullptr;
-  const long size = BIO_get_mem_data(out.get(), &data);
-  return {data, static_cast<std::size_t>(size)};
+  return text;
 }
 
 bool FileHasText(const std::string& path, const std::string& text) {
@@ -70,13 +87,10 @@ std::string WritePrivateFile(const std::string& path,
   return error;
 }
 
-bool WritePemEntries(std::FILE* file, const PemEntries& entries) {
-  bool ok = std::fputs(CertificatesAsPem(entries).c_str(), file) >= 0;
-  for (int i = 0; i < sk_X509_INFO_num(&entries); ++i) {
-    if (const X509_CRL* list = sk_X509_INFO_value(&entries, i)->crl)
-      ok = ok && PEM_write_X509_CRL(file, list) == 1;
-  }
-  return ok;
+std::string WritePrivateFile(const std::string& path, const std::string& text) {
+  return WritePrivateFile(path, [&text](std::FILE* out) {
+    return std::fwrite(text.data(), 1, text.size(), out) == text.size();
+  });
 }
 
 }  // namespace quorate::tools

@@ -2,14 +2,13 @@
 // file.
 #pragma once
 
-#include <openssl/x509.h>
-
 #include <cstdio>
 #include <functional>
 #include <memory>
 #include <string>
 
 #include "client/common/quantity.h"
+#include "client/tls/certificate_file.h"
 
 namespace quorate::tools {
 
@@ -18,23 +17,20 @@ struct ClosePemFile {
 };
 using PemFile = std::unique_ptr<std::FILE, ClosePemFile>;
 
-using PemEntries = STACK_OF(X509_INFO);  // the contents of a PEM file
-struct FreePemEntries {
-  void operator()(PemEntries* entries) const { sk_X509_INFO_pop_free(entries, X509_INFO_free); }
-};
-using OwnedPemEntries = std::unique_ptr<PemEntries, FreePemEntries>;
-
 std::string DescribeErrno(const std::string& path);
 
 Parsed<PemFile> OpenPemFile(const std::string& path);
-Parsed<OwnedPemEntries> ReadPemEntries(const std::string& path);
+Parsed<tls::CertificateFile> ReadCertificates(const std::string& path);
+// Prints an error for each unusable part of the file.
+void PrintUnusableParts(const std::string& path, const tls::CertificateFile& file);
 bool FileHasText(const std::string& path, const std::string& text);
 
-std::string CertificatesAsPem(const PemEntries& entries);
-// Writes the certificates, then the CRLs.
-bool WritePemEntries(std::FILE* file, const PemEntries& entries);
+std::string CertificatesAsPem(const tls::CertificateFile& file);
+// The certificates, then the CRLs, and then the unusable parts as they were.
+std::string AllPartsAsPem(const tls::CertificateFile& file);
 // Writes a temporary file and renames it, so the file appears atomically. Returns an error message,
 // or an empty string on success.
 std::string WritePrivateFile(const std::string& path, const std::function<bool(std::FILE*)>& write);
+std::string WritePrivateFile(const std::string& path, const std::string& text);
 
 }  // namespace quorate::tools

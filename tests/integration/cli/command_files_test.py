@@ -78,7 +78,7 @@ class CommandFiles(ClusterTest):
         runs = [self.start("certs", "create", folder, "--renew", "--clients", f"shared,{name}") for name in names]
         self.assertEqual({run.wait() for run in runs}, {OK})
         self.expect(OK, "certs", "revoke", folder, *names)  # This verifies their signatures.
-        self.assertEqual({file.suffix for file in folder.iterdir()}, {".crt", ".key", ".pem", ".replaced"})
+        self.assertEqual({file.suffix for file in folder.iterdir()}, {".crt", ".key", ".pem", ".issued"})
 
     def test_parallel_revocations_all_reach_a_linked_list(self):
         names = [f"client{number}" for number in range(16)]
