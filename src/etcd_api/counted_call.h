@@ -22,7 +22,10 @@ class CountedCall final : public Call, public std::enable_shared_from_this<Count
 
   // Reports the call at its end, if it was delayed. `inbox` may be null.
   void ReportTo(gateway::CallInbox* inbox, std::string_view request_id);
-  void OnIdentified() { timer_.SetCaller(*request().usage); }
+  // `accepted_user` is as in CallTimer::SetCaller().
+  void OnIdentified(std::shared_ptr<const std::string> accepted_user) {
+    timer_.SetCaller(*request().usage, std::move(accepted_user));
+  }
   // Finishes the call, which the service sees as a cancellation.
   void Abort(const Status& status);
 

@@ -191,7 +191,7 @@ void Dispatcher::StartMethod(const Pending& pending, const Callers::Identity& id
   if (!IgnoresToken(method->name)) {
     const bool is_identified = *has_users_ && exchange->user->is_verified();
     call->request().ChargeTo(is_identified ? std::string_view(identity->user) : "");
-    call->OnIdentified();
+    call->OnIdentified(exchange->user->accepted_user);
   }
   const MethodTraits traits = TraitsOfMethod(method->name);
   if (exchange->keys && traits.long_running()) {

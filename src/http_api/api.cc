@@ -144,9 +144,10 @@ void HttpApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
   request.ChargeTo(is_identified ? std::string_view(user_client->name()) : "");
   if (!credentials->secret.empty()) {
     respond = [next = std::move(respond), credentials = *std::move(credentials),
+               from = request.remote_address,
                weak_pool = std::weak_ptr(clients_)](HttpReply reply) {
       const auto pool = reply.status == 401 ? weak_pool.lock() : nullptr;
-      if (pool != nullptr) pool->EvictUnlessAuthenticated(credentials);
+      if (pool != nullptr) pool->EvictUnlessAuthenticated(credentials, from);
       next(std::move(reply));
     };
   }

@@ -51,7 +51,7 @@ void ReplyTimer::Start(gateway::CallInbox* inbox, const Route& route, const Exch
                        std::string_view request_id) {
   request_ = &exchange.request;
   timer_.Start(inbox, "http", request_id, gateway::CallTimer::Clock::now());
-  timer_.SetCaller(*request_->usage);
+  timer_.SetCaller(*request_->usage, exchange.user_client->accepted_user);
   timer_.SetSubject(NativeOperationOf(route.handler, exchange.parameters), exchange.key);
 }
 

@@ -138,8 +138,8 @@ void Exchange::Fail(const Error& error) const {
   }
   const bool denied = error.code == ErrorCode::kDenied && !error.maybe_applied();
   if (!denied || !error.unauthenticated()) return Fail(ToStatus(error));
-  if (user->on_denied) user->on_denied();
   const HttpRequest& request = call->request();
+  if (user->on_denied) user->on_denied(request.remote_address);
   if (gateway::HasBasicAuthorization(request)) return Fail(WrongPasswordStatus(ToString(error)));
   // As in etcd, a certificate identifies its holder even if no user has that name.
   if (!request.user.empty() && error.cause == ErrorCause::kAuthenticationRequired) {

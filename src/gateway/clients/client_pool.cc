@@ -97,8 +97,9 @@ ClientPool::Entry* ClientPool::FindOrAdd(const Credentials& credentials) {
       credentials.secret.empty() ? "" : " #" + std::to_string(++totals_->serial);
   entry.user_client =
       MakeClient(credentials, credentials.user + serial, UserClient::Lifetime::kPooled);
-  entry.user_client->on_denied = [weak = weak_from_this(), credentials] {
-    if (const auto pool = weak.lock()) pool->EvictUnlessAuthenticated(credentials);
+  entry.user_client->on_denied = [weak = weak_from_this(),
+                                  credentials](const std::optional<Address>& from) {
+    if (const auto pool = weak.lock()) pool->EvictUnlessAuthenticated(credentials, from);
   };
   return &entry;
 }
@@ -117,6 +118,7 @@ std::shared_ptr<UserClient> ClientPool::Verify(const Credentials& credentials,
   logins_->BeginCheck(attempt->first.first, from, Logins::Clock::now());
   ScheduleSweep();
   attempt->second = MakeClient(credentials, from.to_string(), UserClient::Lifetime::kTemporary);
+  attempt->second->accepted_user = std::make_shared<std::string>();
   attempt->second->client.AsyncReadAccess(
       [weak = weak_from_this(), credentials, from, entry = attempt](const Result<Access>& access) {
         const auto self = weak.lock();
@@ -130,22 +132,25 @@ std::shared_ptr<UserClient> ClientPool::Verify(const Credentials& credentials,
 
 void ClientPool::OnVerified(const Credentials& credentials, const Address& from,
                             UserClient& temporary) {
+  *temporary.accepted_user = credentials.user;
   Entry* entry = FindOrAdd(credentials);
   if (entry == nullptr) return;
   logins_->Remember(Logins::KeyOf(credentials), from);
   temporary.HandOverTo(entry->user_client);
 }
 
-void ClientPool::EvictUnlessAuthenticated(const Credentials& credentials) {
+void ClientPool::EvictUnlessAuthenticated(const Credentials& credentials,
+                                          const std::optional<Address>& from) {
   const auto found = by_user_.find(Logins::KeyOf(credentials));
   if (found == by_user_.end() || credentials.secret.empty()) return;
   const std::shared_ptr<UserClient> user_client = found->second.user_client;
   user_client->client.AsyncReadAccess(
-      [pool = weak_from_this(), credentials,
+      [pool = weak_from_this(), credentials, from,
        checked = std::weak_ptr(user_client)](const Result<Access>& access) {
         const auto self = pool.lock();
         if (self == nullptr || access || access.error().code != ErrorCode::kDenied) return;
         self->Evict(credentials, checked.lock().get());
+        if (from) self->GetWithPassword(credentials, *from);
       });
 }
 

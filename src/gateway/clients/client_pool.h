@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -26,8 +27,8 @@ namespace quorate::gateway {
 // on the thread that runs `loop`.
 //
 // An unverified password gets a temporary client that is named after the caller's address, so the
-// nodes count a wrong guess against that address. Once verified, the password gets one client for
-// all addresses.
+// nodes log and count a wrong guess for that address. Once verified, the password gets one client
+// for all addresses.
 //
 // Each thread of a port has its own pool. They share their limits, and what they know of passwords.
 class ClientPool : public std::enable_shared_from_this<ClientPool> {
@@ -43,8 +44,10 @@ class ClientPool : public std::enable_shared_from_this<ClientPool> {
                                   const boost::asio::ip::address& from);
   // True if the credentials need no password, or if the nodes have accepted it from this address.
   bool IsVerified(const Credentials& credentials, const boost::asio::ip::address& from) const;
-  // Called after a denied request. Evicts the client if its password is no longer valid.
-  void EvictUnlessAuthenticated(const Credentials& credentials);
+  // Called after a denied request. Evicts the client if its password is no longer valid. The
+  // nodes then check it for the address `from`, so that they log and count it as that caller's.
+  void EvictUnlessAuthenticated(const Credentials& credentials,
+                                const std::optional<boost::asio::ip::address>& from);
   // Does nothing if another client has replaced this one.
   void Evict(const Credentials& credentials, const UserClient* client);
 
@@ -80,8 +83,7 @@ class ClientPool : public std::enable_shared_from_this<ClientPool> {
   const std::shared_ptr<Totals> totals_;
   const ClientMemory memory_;
   const ClientMemory temporary_memory_;  // apart, so that wrong passwords do not fill the pool
-  // The node's own client is never evicted. It holds certificates that may no longer be in the
-  // files.
+  // The node's own client is never evicted.
   const std::shared_ptr<UserClient> own_;
   std::map<Key, Entry> by_user_;
   std::map<std::pair<Key, Address>, std::shared_ptr<UserClient>> verifying_;

@@ -66,7 +66,7 @@ void UserClient::OpenSession() {
           self->session_ = *std::move(opened);
           StateOf(self->session_)->best_effort = true;
         } else if (opened.error().code == ErrorCode::kDenied && self->on_denied) {
-          self->on_denied();
+          self->on_denied(std::nullopt);
         }
       });
 }

@@ -4,10 +4,12 @@
 
 #include <array>
 #include <boost/asio/io_context.hpp>
+#include <boost/asio/ip/address.hpp>
 #include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "client/member_client.h"
@@ -58,8 +60,11 @@ class UserClient : public std::enable_shared_from_this<UserClient> {
   // This client's name in the nodes' logs.
   const std::string& label() const { return member_.options.name; }
 
-  // Called when the cluster denies the user, for example after a password change.
-  std::function<void()> on_denied;
+  // Called when the cluster denies the user, for example after a password change. It gets the
+  // caller's address, unless the denied request was the port's own.
+  std::function<void(const std::optional<boost::asio::ip::address>& from)> on_denied;
+  // Null unless this client verifies a password. Empty until the nodes have accepted it.
+  std::shared_ptr<std::string> accepted_user;
   MemberClient client;
   const std::shared_ptr<UserUsage> usage;
   const std::shared_ptr<ScannerPool> scanners;

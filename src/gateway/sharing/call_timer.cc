@@ -1,6 +1,7 @@
 #include "src/gateway/sharing/call_timer.h"
 
 #include <chrono>
+#include <utility>
 
 namespace quorate::gateway {
 namespace {
@@ -19,7 +20,9 @@ void CallTimer::Start(CallInbox* inbox, std::string_view port, std::string_view 
   report_.arrived = arrived;
 }
 
-void CallTimer::SetCaller(const ConnectionUsage& usage) {
+void CallTimer::SetCaller(const ConnectionUsage& usage,
+                          std::shared_ptr<const std::string> accepted_user) {
+  accepted_user_ = std::move(accepted_user);
   report_.user.Assign(usage.user);
   report_.previous_ended = usage.replied_before_input;
 }
@@ -43,6 +46,7 @@ void CallTimer::SetOutcome(const HttpRequest& request, CallReport::Outcome outco
 }
 
 void CallTimer::Report() {
+  if (accepted_user_ != nullptr) report_.user.Assign(*accepted_user_);
   if (is_active() && WasDelayed()) inbox_->Add(report_);
   inbox_ = nullptr;
 }

@@ -1,6 +1,8 @@
 // Times one call on the HTTP or etcd port, and reports it once if it may have been delayed.
 #pragma once
 
+#include <memory>
+#include <string>
 #include <string_view>
 
 #include "src/gateway/message/call_inbox.h"
@@ -16,7 +18,9 @@ class CallTimer {
   void Start(CallInbox* inbox, std::string_view port, std::string_view request_id,
              Clock::time_point arrived);
   // Call it once the caller is identified, and the request's connection is charged to its user.
-  void SetCaller(const ConnectionUsage& usage);
+  // If its password is still being verified, `accepted_user` names the user once that has
+  // succeeded.
+  void SetCaller(const ConnectionUsage& usage, std::shared_ptr<const std::string> accepted_user);
   // `operation` is a literal. A call without one, such as a watch, is not reported.
   void SetSubject(std::string_view operation, std::string_view key);
   void MarkOpenEnded() { report_.is_open_ended = true; }
@@ -37,6 +41,7 @@ class CallTimer {
 
   CallInbox* inbox_ = nullptr;
   CallReport report_;
+  std::shared_ptr<const std::string> accepted_user_;
 };
 
 }  // namespace quorate::gateway

@@ -1,6 +1,8 @@
 #include "src/server/service/client_handshake.h"
 
 #include <optional>
+#include <string>
+#include <string_view>
 #include <utility>
 
 #include "client/proto/receipt.h"
@@ -25,6 +27,18 @@ bool NeedsAccessControl(const tls::Stream& stream, const wire::HelloRequest& hel
   return hello.relies_on_access_control() &&
          (hello.user() == kAnonymousViaMember || !hello.secret().empty() ||
           !hello.token_key().empty());
+}
+
+// The connection of a member's port comes from that member, and says nothing about the caller.
+void LogRejectedHello(const Client& client, const std::string& reason, ConnectionLog& warnings) {
+  constexpr std::string_view kMessage = "client handshake rejected";
+  if (const std::string caller = CallerAddressOf(client); !caller.empty()) {
+    warnings.Warn(kMessage, {.client = client.name}, {{"remote", caller}, {"reason", reason}});
+  } else if (client.via_member && client.is_gateway) {
+    warnings.Warn(kMessage, {.client = client.name}, {{"reason", reason}});
+  } else {
+    warnings.Warn(kMessage, {.remote = client.connection.get()}, {{"reason", reason}});
+  }
 }
 
 }  // namespace
@@ -64,8 +78,7 @@ void ClientHandshake::Finish(ClientConnection& client, wire::HelloReply reply,
   const bool rejected = reply.has_error();
   if (rejected) {
     deps_.metrics.CountRejection(reply.error());
-    deps_.warnings.Warn("client handshake rejected", {.remote = client.connection.get()},
-                        {{"reason", reply.error().message()}});
+    LogRejectedHello(client, reply.error().message(), deps_.warnings);
   }
   // The members may have changed while the password was checked.
   if (!rejected) deps_.hello.DescribeMembers(reply);

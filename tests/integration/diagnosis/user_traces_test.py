@@ -91,6 +91,50 @@ class Users(UserTest):
         self.assertEqual(self.run_as(ADMIN, "trace", own, "--by", SHOP)[0], USAGE)
 
 
+class Passwords(UserTest):
+    size = 1
+    flags = ("--slow-request", "0s")
+
+    def setUp(self):
+        super().setUp()
+        self.cluster.enable_history("")
+        node = self.cluster[1]
+        self.calls = (
+            (node.http_port, "PUT", "/v1/keys/shop/cart", "1"),
+            (node.etcd_port, "POST", "/v3/kv/put", json.dumps({"key": b64("shop/cart")})),
+        )
+
+    def new_password(self):
+        return self.ok(ADMIN, "user", "set", SHOP, "--new-secret").strip()
+
+    def status(self, call, password, source, request_id="unused"):
+        port, *request = call
+        headers = {"Authorization": "Basic " + b64(f"{SHOP}:{password}"), "X-Request-Id": request_id}
+        connection = HTTPSConnection(
+            self.cluster[1].host, port, timeout=60, source_address=(source, 0), context=self.context(GUEST)
+        )
+        with closing(connection):
+            connection.request(*request, headers)
+            return connection.getresponse().status
+
+    def test_a_failed_login_is_logged_with_the_address_of_its_caller(self):
+        for number, call in enumerate(self.calls):
+            password = self.new_password()
+            self.assertNotEqual(self.status(call, "wrong", f"127.0.0.1{number}"), 200)
+            self.cluster[1].wait_logged(f"remote=127.0.0.1{number} .*authentication failed")
+            for _ in range(2):  # The port remembers the password.
+                self.assertEqual(self.status(call, password, f"127.0.0.2{number}"), 200)
+            self.new_password()
+            self.assertNotEqual(self.status(call, password, f"127.0.0.2{number}"), 200)
+            self.cluster[1].wait_logged(f"remote=127.0.0.2{number} .*authentication failed")
+
+    def test_the_first_call_with_a_password_names_its_user(self):
+        for number, call in enumerate(self.calls):
+            self.assertEqual(self.status(call, self.new_password(), "127.0.0.1", f"first{number}"), 200)
+            records = [one for one in self.traced(ADMIN, f"first{number}") if "asked_by" not in one]
+            self.assertEqual({one.get("user") for one in records}, {SHOP})
+
+
 class Neighbours(UserTest):
     size = 1
 

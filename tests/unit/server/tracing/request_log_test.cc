@@ -68,6 +68,24 @@ std::vector<GatewayCall> ReportsOf(int took_us, int queue_us, int memory_us,
   return calls;
 }
 
+TEST(GatewayCall, NamesAUserWhosePasswordWasAcceptedMeanwhile) {
+  for (const char* accepted : {"shop", ""}) {
+    const Waits::Clock::time_point arrived(std::chrono::seconds(1));
+    const auto user = std::make_shared<std::string>();
+    gateway::CallInbox inbox;
+    gateway::CallTimer timer;
+    timer.Start(&inbox, "http", "id", arrived);
+    timer.SetCaller(ConnectionUsage(), user);
+    timer.SetSubject("get", "key");
+    *user = accepted;
+    timer.Stop(arrived + std::chrono::seconds(1));
+    timer.Report();
+    std::vector<gateway::CallReport> reports;
+    inbox.Take(reports);
+    EXPECT_EQ(reports.at(0).user.view(), accepted);
+  }
+}
+
 TEST(GatewayCall, IsReportedOnceAndOnlyIfDelayed) {
   EXPECT_EQ(ReportsOf(900, 0, 0).size(), 0U);
   EXPECT_EQ(ReportsOf(900, 1, 0).size(), 1U);
