@@ -492,7 +492,7 @@ class Cluster:
 
     def restrict(self):
         """From now on clients may read, write and watch, and only the operator do all else. Needs secure()."""
-        for words in ("role set clients --grant read,write,watch:", "user set client --roles clients",
+        for words in ("role set clients --grant-all-keys read,write,watch", "user set client --roles clients",
                       "role set operators --administers", "user set operator --roles operators", "access on"):
             self.administer(*words.split())
 

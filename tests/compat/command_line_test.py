@@ -368,6 +368,8 @@ class ThreeNodes(Programs):
         self.quorate("--json user list", fields="asked_by administers enforced index users roles error")
         self.quorate("--json role list", fields="asked_by administers enforced index users roles error")
         self.quorate("role set a --grant read,write:a/", REFUSED)  # they need TLS
+        self.quorate("role set a --grant read: --yes", REFUSED)
+        self.quorate("role set a --grant-all-keys read,write", REFUSED)
 
     def test_bench(self):
         self.quorate(

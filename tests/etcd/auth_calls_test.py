@@ -143,7 +143,7 @@ class AuthCalls(EtcdTest):
             {"hashedPassword": b64(HASH_OF_SECRET.replace("$04$", "$31$"))},
         ):
             self.grpc_error(3, self.admin, "UserAdd", **{"name": "new", **fields})
-        self.cluster.administer("role", "set", "wide", "--grant", "read:")
+        self.cluster.administer("role", "set", "wide", "--grant-all-keys", "read")
         self.grpc_error(3, self.admin, "RoleRevokePermission", role="wide", key="\0", range_end="\0")
         self.grpc_error(3, self.admin, "RoleGrantPermission", name="wide", perm={"key": "k" * 4096})
         self.fails(

@@ -237,7 +237,7 @@ class Certificates(unittest.TestCase):
     def test_passwords_with_a_server_certificate_only(self):
         self.cluster.secure()
         self.start()
-        self.cluster.administer("role", "set", "clients", "--grant", "read:")
+        self.cluster.administer("role", "set", "clients", "--grant-all-keys", "read")
         password = self.cluster.quorate("user", "set", "anna", "--roles", "clients", "--new-secret")[1].decode().strip()
         self.cluster.restrict()
         self.assertEqual(self.put(self.issue("unasked", "/CN=client")), "etcdserver: user name is empty")
@@ -284,6 +284,34 @@ class Certificates(unittest.TestCase):
             self.assertRaises(OSError, client.call, "Put", key="a")
         self.assertFalse(self.is_accepted("below"))
         kept.call("Put", key="a")
+
+    def test_a_reload_keeps_exactly_the_connections_that_a_handshake_accepts(self):
+        self.issue("removed", ca=None, is_ca=True)
+        self.issue("middle", is_ca=True)
+        for name in "ca.crt", "removed.crt", "middle.crt":
+            self.append("trusted.crt", name)
+        self.start("--etcd-tls-authority", self.certs / "trusted.crt")
+        kept = [self.issue(name, **options) for name, options in ONLY_FOR_ETCD.items()]
+        ended = [
+            self.issue(f"of-{ca}", f"/CN={ca}", ca, extensions=["authorityKeyIdentifier=none"])
+            for ca in ("removed", "middle")
+        ]
+        clients = {holder: self.grpc(holder) for holder in kept + ended}
+        for client in clients.values():
+            client.call("Put", key="a")
+        self.revoke("middle")
+        (self.certs / "next").write_bytes(
+            b"".join((self.certs / name).read_bytes() for name in ("ca.crt", "middle.crt"))
+        )
+        (self.certs / "next").replace(self.certs / "trusted.crt")
+        self.node.signal(signal.SIGHUP)
+        self.node.wait_logged("certificate reloaded")
+        for holder in kept:
+            clients[holder].call("Put", key="a")
+            self.assertTrue(self.is_accepted(holder), holder)
+        for holder in ended:
+            self.assertRaises(OSError, clients[holder].call, "Put", key="a")
+            self.assertFalse(self.is_accepted(holder), holder)
 
     def test_users_need_member_certificates(self):
         flags = self.node.flags

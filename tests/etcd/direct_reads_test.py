@@ -188,7 +188,7 @@ class Followers(EtcdTest):
 
     def test_a_revoked_permission_ends_all_reads_of_a_lagging_follower(self):
         self.cluster.restrict()
-        self.addCleanup(self.cluster.administer, "role", "set", "clients", "--grant", "read,write,watch:")
+        self.addCleanup(self.cluster.administer, "role", "set", "clients", "--grant-all-keys", "read,write,watch")
         self.write_and_read("secret")
         self.cluster.network.slow(self.leader.id, self.follower.id, 200)
         words = "role set clients --grant read,write:public/".split()

@@ -189,7 +189,7 @@ class Tokens(LaggingNodeTest):
     tls = True
 
     def test_a_new_token_is_not_rejected(self):
-        self.cluster.administer("role", "set", "all", "--grant", "read,write:")
+        self.cluster.administer("role", "set", "all", "--grant-all-keys", "read,write")
         self.cluster.restrict()
         self.grpc(self.follower).call("Range", key="a", range_end="b")
         self.cluster.network.slow(self.leader.id, self.follower.id, 600)

@@ -33,20 +33,15 @@ struct RoleArguments {
   bool administers = false;
   bool backup = false;
   std::vector<std::string> grants;
+  std::vector<std::string> all_keys_grants;
+  bool yes = false;
 };
 
 // Parsing and formatting.
 
-Parsed<Grant> ParseGrant(const std::string& text) {
-  const std::size_t colon = text.find(':');
-  const auto invalid = [&] {
-    return tl::make_unexpected(
-        Quoted(text) +
-        " is not PERMISSIONS:PREFIX, such as read,write:shop/ or read: for all keys");
-  };
-  if (colon == std::string::npos) return invalid();
-  Grant grant{.prefix = Unescape(std::string_view(text).substr(colon + 1))};
-  std::string_view permissions = std::string_view(text).substr(0, colon);
+// The grant covers all keys.
+std::optional<Grant> ParsePermissions(std::string_view permissions) {
+  Grant grant;
   while (!permissions.empty()) {
     const std::string_view permission = permissions.substr(0, permissions.find(','));
     permissions.remove_prefix(std::min(permissions.size(), permission.size() + 1));
@@ -54,11 +49,22 @@ Parsed<Grant> ParseGrant(const std::string& text) {
                        : permission == "write" ? &grant.write
                        : permission == "watch" ? &grant.watch
                                                : nullptr;
-    if (flag == nullptr) return invalid();
+    if (flag == nullptr) return std::nullopt;
     *flag = true;
   }
-  if (!grant.read && !grant.write && !grant.watch) return invalid();
+  if (!grant.read && !grant.write && !grant.watch) return std::nullopt;
   return grant;
+}
+
+Parsed<Grant> ParseGrant(const std::string& text) {
+  const std::size_t colon = text.find(':');
+  std::optional<Grant> grant = ParsePermissions(std::string_view(text).substr(0, colon));
+  if (!grant || colon == std::string::npos) {
+    return tl::make_unexpected(Quoted(text) +
+                               " is not PERMISSIONS:PREFIX, such as read,write:shop/");
+  }
+  grant->prefix = Unescape(std::string_view(text).substr(colon + 1));
+  return *grant;
 }
 
 ExitCode ReportAccessChange(const Settings& settings, const Result<WriteReply>& result,
@@ -185,12 +191,12 @@ AccessRemoval RemoveFromAccess(const Settings& settings, const AccessChange& cha
   return {client.ChangeAccess(change, {.node = settings.node}), std::nullopt};
 }
 
-// Removing a missing name succeeds, so that a script can be repeated.
 ExitCode ReportAccessRemoval(const Settings& settings, const Result<WriteReply>& result,
                              const std::string& subject, bool missing) {
-  if (missing) PrintError("warning: " + subject + " did not exist");
-  return ReportAccessChange(settings, result,
-                            missing ? "nothing was removed" : subject + " no longer exists");
+  if (!missing) return ReportAccessChange(settings, result, subject + " no longer exists");
+  if (settings.json) ReportAccessChange(settings, result, "");
+  PrintError(subject + " does not exist: nothing was removed");
+  return kExitNotFound;
 }
 
 ExitCode RemoveUser(const Settings& settings, const std::string& name) {
@@ -210,9 +216,14 @@ ExitCode SetRole(const Settings& settings, const RoleArguments& arguments) {
       .name = arguments.name, .administers = arguments.administers, .backup = arguments.backup};
   for (const std::string& grant : arguments.grants) role.grants.push_back(*ParseGrant(grant));
   for (const Grant& grant : role.grants) {
-    if (!grant.prefix.empty()) continue;
-    PrintError("warning: the grant '" + DescribeGrant(grant) +
-               "' has an empty prefix, so it covers all keys");
+    if (!grant.prefix.empty() || arguments.yes) continue;
+    PrintError("the grant '" + DescribeGrant(grant) +
+               "' has an empty prefix, so it would cover all keys. Add --yes to confirm, or use "
+               "--grant-all-keys");
+    return kExitUsage;
+  }
+  for (const std::string& permissions : arguments.all_keys_grants) {
+    role.grants.push_back(*ParsePermissions(permissions));
   }
   Client client(settings.client_options());
   return ReportAccessChange(settings,
@@ -310,7 +321,7 @@ std::vector<Command> AddUser(Syntax app) {
       "  quorate user set sensor --roles shop --new-secret > sensor.password");
   Syntax remove = user.Subcommand("remove", "Delete a user");
   remove.Option("name", arguments->name, "User name").Required().NotInConfig();
-  remove.Footer("Examples:\n  quorate user remove sensor");
+  remove.Footer("Exit codes: 0 removed, 3 no such user.\nExamples:\n  quorate user remove sensor");
   return {{.syntax = list,
            .run = [](const Settings& settings, Interrupt&) { return ListUsers(settings); }},
           {.syntax = set,
@@ -328,7 +339,7 @@ std::vector<Command> AddRole(Syntax app) {
   role.Footer(
       "Users and roles require a cluster with TLS.\n"
       "Examples:\n"
-      "  quorate role set audit --grant read:\n"
+      "  quorate role set audit --grant-all-keys read\n"
       "  quorate role list\n"
       "  quorate role remove audit");
   Syntax list = role.Subcommand("list", "List roles with their permissions");
@@ -346,8 +357,7 @@ std::vector<Command> AddRole(Syntax app) {
            "Grant permission to take backups, which contain all keys and password hashes")
       .NotInConfig();
   set.Option("--grant", arguments->grants,
-             "Grant read, write or watch permission on a key prefix. Repeat for each prefix. An "
-             "empty prefix matches all keys")
+             "Grant read, write or watch permission on a key prefix. Repeat for each prefix")
       .Check(
           [](const std::string& text) {
             const auto grant = ParseGrant(text);
@@ -355,17 +365,30 @@ std::vector<Command> AddRole(Syntax app) {
           },
           "PERMISSIONS:PREFIX")
       .NotInConfig();
+  set.Option("--grant-all-keys", arguments->all_keys_grants,
+             "Grant read, write or watch permission on all keys")
+      .Check(
+          [](const std::string& text) {
+            return ParsePermissions(text)
+                       ? ""
+                       : Quoted(text) + " is not a list of permissions, such as read,watch";
+          },
+          "PERMISSIONS")
+      .NotInConfig();
+  set.Flag("--yes", arguments->yes, "Confirm a --grant with an empty prefix, which covers all keys")
+      .NotInConfig();
   set.Footer(
       "A write that compares or returns a value also requires read permission.\n"
       "Examples:\n"
       "  quorate role set operators --administers\n"
       "  quorate role set backups --backup\n"
       "  quorate role set shop --grant read,write,watch:shop/ --grant read:prices/\n"
-      "  quorate role set audit --grant read:");
+      "  quorate role set audit --grant-all-keys read");
   Syntax remove = role.Subcommand("remove", "Delete a role");
   remove.Option("name", arguments->name, "Role name").Required().NotInConfig();
   remove.Footer(
       "Its users lose it, and do not get a later role with the same name.\n"
+      "Exit codes: 0 removed, 3 no such role.\n"
       "Examples:\n  quorate role remove audit");
   return {{.syntax = list,
            .run = [](const Settings& settings, Interrupt&) { return ListRoles(settings); }},

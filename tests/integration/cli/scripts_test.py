@@ -8,7 +8,7 @@ import subprocess
 import unittest
 
 from cluster import BIN, tls_environment, wait_until
-from support import OK, USAGE, Cluster, ClusterTest
+from support import NOT_FOUND, OK, USAGE, Cluster, ClusterTest
 
 
 class Keys(ClusterTest):
@@ -102,15 +102,34 @@ class UsersAndRoles(unittest.TestCase):
         self.assertEqual(code, OK, error)
         return error.decode()
 
-    def test_warnings(self):
+    def failure(self, expected, line):
+        code, _, error = self.cluster.quorate(*line.split(), env=self.environment)
+        self.assertEqual(code, expected, error)
+        return error.decode()
+
+    def roles(self):
+        return json.loads(self.cluster.quorate("--json", "role", "list", env=self.environment)[1])["roles"]
+
+    def test_a_grant_on_all_keys_is_confirmed_or_named(self):
         self.start()
-        self.assertIn("covers all keys", self.warnings("role set shop --grant read:"))
+        self.assertIn("--yes", self.failure(USAGE, "role set shop --grant read:shop/ --grant read,write:"))
+        self.failure(USAGE, "role set shop --grant-all-keys read:shop/")
+        self.assertEqual(self.roles(), [])
+        self.assertEqual(self.warnings("role set confirmed --grant read,write: --yes"), "")
+        self.assertEqual(self.warnings("role set named --grant-all-keys read,write"), "")
+        confirmed, named = self.roles()
+        self.assertEqual([grant["prefix"] for grant in named["grants"]], [""])
+        self.assertEqual(named["grants"], confirmed["grants"])
+
+    def test_the_removal_of_an_unknown_name_fails(self):
+        self.start()
         self.assertEqual(self.warnings("role set shop --grant read:shop/"), "")
         self.warnings("user set bob --roles shop")
-        self.assertIn("role Shop did not exist", self.warnings("role remove Shop"))
+        self.assertIn("role Shop does not exist", self.failure(NOT_FOUND, "role remove Shop"))
         self.assertEqual(self.warnings("role remove shop"), "")
-        self.assertIn("user Bob did not exist", self.warnings("--json user remove Bob"))
+        self.assertIn("user Bob does not exist", self.failure(NOT_FOUND, "--json user remove Bob"))
         self.assertEqual(self.warnings("user remove bob"), "")
+        self.failure(NOT_FOUND, "user remove bob")
 
     def test_a_restore_logs_whether_access_control_is_on(self):
         self.start()

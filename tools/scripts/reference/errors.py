@@ -174,7 +174,7 @@ EXIT_CODES = {
     "kExitOk": "Success",
     "kExitOther": "Any other failure",
     "kExitUsage": "Wrong usage, or a request that exceeds a limit",
-    "kExitNotFound": "The key, lease or member does not exist",
+    "kExitNotFound": "The key, lease, member, user or role does not exist",
     "kExitCompareFailed": "A comparison failed",
     "kExitRefused": "The cluster rejected the request",
     "kExitCannotConnect": "No node could be reached",
