@@ -19,6 +19,7 @@ dependencies:
   - libnghttp2=1
   - libprotobuf=7.35
   - libxcrypt=4
+  - lz4-c=1
   - nlohmann_json=3.12
   - openssl=3.6
   - prometheus-cpp=1.3

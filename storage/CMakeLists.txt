@@ -1,7 +1,7 @@
 # File system access, and the snapshot and backup formats that the server and the tools share.
 quorate_library(quorate_files
   files/backup.cc files/checksummed_text.cc files/copy_on_write.cc files/direct_file.cc files/files.cc files/input_file.cc
-  files/manifest.cc files/posix_file_system.cc)
+  files/backup_rows.cc files/manifest.cc files/posix_file_system.cc)
 target_link_libraries(quorate_files PUBLIC quorate_raft)
 
 # The write-ahead log.
@@ -44,7 +44,7 @@ quorate_library(quorate_state
   state/db/limited_iterator.cc state/db/database_builder.cc state/db/database_copy.cc state/db/state_applier.cc
   state/db/space/defragment_pass.cc state/db/space/defragmenter.cc state/db/space/span_compactor.cc state/env/table_size.cc
   state/env/base_level.cc state/env/read_errors.cc state/env/table_ends.cc state/env/verify_files.cc
-  state/db/confirm_corruption.cc
+  state/db/checkpoint_rows.cc state/db/confirm_corruption.cc state/db/row_block.cc
   state/db/space/value_sweeper.cc state/values/value_holders.cc state/values/value_separator.cc state/values/value_store.cc
   state/values/unhashed_values.cc state/values/spilling_queue.cc state/values/value_batch.cc
   state/env/background_pause.cc state/env/corruption_record.cc
@@ -54,4 +54,4 @@ quorate_library(quorate_state
   state/tombstones/empty_spans.cc state/tombstones/long_runs.cc state/tombstones/reclaim_plan.cc state/tombstones/slow_ranges.cc
   state/db/salvage/key_survey.cc state/db/salvage/salvage.cc state/db/salvage/table_keys.cc
   state/memory/memtable.cc state/values/deferred_loader.cc state/memory/record_cache.cc)
-target_link_libraries(quorate_state PUBLIC quorate_commands PRIVATE quorate_proto RocksDB::rocksdb)
+target_link_libraries(quorate_state PUBLIC quorate_commands PRIVATE quorate_proto RocksDB::rocksdb quorate::lz4)

@@ -417,7 +417,8 @@ bool Codec::Take(const Call& /*call*/, const wire::Frame& frame, SnapshotTaken& 
          .files = from.files(),
          .manifest_bytes = from.manifest_bytes(),
          .took = microseconds(from.took_us()),
-         .log_first_index = from.log_first_index()};
+         .log_first_index = from.log_first_index(),
+         .has_rows = from.has_rows()};
   if (from.current_at_us() != 0) out.current_at = UnixTime(microseconds(from.current_at_us()));
   return true;
 }

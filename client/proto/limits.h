@@ -12,6 +12,7 @@ inline constexpr std::size_t kMaxHeaderBytes = 64 << 10;
 inline constexpr std::size_t kMaxRequestIdBytes = 64;
 inline constexpr std::size_t kMaxClientFrameBytes = 2 << 20;  // `length` of a client's frame
 inline constexpr std::size_t kMaxSnapshotReadBytes = 256 << 10;
+inline constexpr std::uint32_t kSnapshotRowsFile = 0xffff'ffff;  // SnapshotRead.file
 inline constexpr std::size_t kMaxMultiGetKeys = 1'000;
 inline constexpr std::size_t kMaxMultiGetBytes = 1 << 20;     // of keys and values in one answer
 inline constexpr std::size_t kMaxTransactionParts = 128;      // comparisons and operations together

@@ -9,7 +9,7 @@ quorate_library(quorate_node
   recovery/force_new_cluster.cc recovery/recover.cc recovery/repair.cc recovery/restore.cc
   repair/apply_stop.cc repair/database_repair.cc repair/rebuilder.cc
   snapshot/snapshot.cc snapshot/snapshot_conflict.cc snapshot/snapshot_installer.cc snapshot/snapshot_receiver.cc
-  snapshot/snapshot_sender.cc snapshot/snapshot_taker.cc
+  snapshot/row_stream.cc snapshot/snapshot_sender.cc snapshot/snapshot_taker.cc
   write/timeline.cc write/write_path.cc)
 target_link_libraries(quorate_node PUBLIC quorate_files quorate_log quorate_state PRIVATE quorate_proto)
 # These files need RocksDB. A separate object lets the simulator link without it.

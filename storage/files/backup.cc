@@ -4,6 +4,7 @@
 
 #include "base/crc32c.h"
 #include "base/little_endian.h"
+#include "storage/files/backup_rows.h"
 #include "storage/files/files.h"
 
 namespace quorate::storage {
@@ -11,6 +12,7 @@ namespace {
 
 constexpr std::string_view kBackupMagic = "quorate backup 1\n";
 constexpr std::string_view kConvertedMagic = "quorate backup 2\n";
+constexpr std::string_view kRowsMagic = "quorate backup 3\n";
 constexpr std::string_view kAnyMagic = "quorate backup ";
 // Part of the format: MagicOf() recognizes a converted backup by it, so it must never change.
 constexpr std::uint32_t kConvertedFeatureVersion = 14;
@@ -32,6 +34,7 @@ std::string DescribeOtherFile(std::string_view front) {
 }
 
 std::string_view MagicOf(const Manifest& manifest) {
+  if (HoldsRows(manifest)) return kRowsMagic;
   return manifest.mark.configuration == ConvertedConfiguration() ? kConvertedMagic : kBackupMagic;
 }
 
@@ -50,12 +53,11 @@ std::string BackupHeader(const Manifest& manifest) {
   return out + encoded;
 }
 
-Result<BackupContents> OpenBackup(const File& file) {
-  const Result<std::uint64_t> size = file.Size();
-  if (!size) return Forward(size);
+Result<BackupContents> ReadBackupHeader(const File& file) {
   const Result<std::string> front = file.Read(0, kBackupMagic.size() + sizeof(std::uint64_t));
   if (!front) return Forward(front);
-  if (!front->starts_with(kBackupMagic) && !front->starts_with(kConvertedMagic)) {
+  if (!front->starts_with(kBackupMagic) && !front->starts_with(kConvertedMagic) &&
+      !front->starts_with(kRowsMagic)) {
     return Fail(ErrorCode::kMismatch, DescribeOtherFile(*front));
   }
   if (front->size() < kBackupMagic.size() + sizeof(std::uint64_t)) {
@@ -72,8 +74,20 @@ Result<BackupContents> OpenBackup(const File& file) {
   if (!front->starts_with(MagicOf(*manifest))) {
     return Fail(ErrorCode::kMismatch, DescribeOtherFile(*front));
   }
-  BackupContents contents{std::move(*manifest), front->size() + bytes};
-  const std::uint64_t whole = contents.files_begin + contents.manifest.bytes();
+  return BackupContents{std::move(*manifest), front->size() + bytes};
+}
+
+Result<BackupContents> OpenBackup(const File& file) {
+  const Result<std::uint64_t> size = file.Size();
+  if (!size) return Forward(size);
+  Result<BackupContents> contents = ReadBackupHeader(file);
+  if (!contents) return contents;
+  if (HoldsRows(contents->manifest)) {
+    const Result<std::uint64_t> rows = MeasureRows(file, contents->files_begin);
+    if (!rows) return Forward(rows);
+    contents->manifest.files.front().bytes = *rows;
+  }
+  const std::uint64_t whole = contents->files_begin + contents->manifest.bytes();
   if (*size == whole) return contents;
   return Fail(ErrorCode::kCorrupt, "the backup has " + std::to_string(*size) +
                                        " bytes and should have " + std::to_string(whole) +

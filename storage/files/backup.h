@@ -3,7 +3,8 @@
 //   "quorate backup 1\n" | length of the manifest u64 | manifest (manifest.h) | its files, one
 //   after the other
 //
-// Every byte is covered by a checksum: the manifest's own, and those in it.
+// Every byte is covered by a checksum: the manifest's own, and those in it. A backup of rows
+// (backup_rows.h) starts with "quorate backup 3".
 #pragma once
 
 #include <cstdint>
@@ -28,8 +29,9 @@ struct BackupContents {
   Manifest manifest;
   std::uint64_t files_begin = 0;  // where the first file's bytes are
 };
-// Reads the header and checks that the file is as long as it says. kMismatch: not a backup, or a
-// newer format. kCorrupt: damaged or cut short.
+// Reads only the header. kMismatch: not a backup, or a newer format. kCorrupt: damaged or cut short.
+Result<BackupContents> ReadBackupHeader(const File& file);
+// The same, and checks that the file is as long as it says.
 Result<BackupContents> OpenBackup(const File& file);
 // Hands the bytes of one of its files, which begin at `begin`, to `take` piece by piece, each with
 // its place in the file, and checks them.

@@ -4,6 +4,7 @@
 //   posix_file_system.h       the real FileSystem; direct_file.h is its O_DIRECT path
 //   checksummed_text.h        small text files with a checksum
 //   manifest.h backup.h       the list of a snapshot's files; a snapshot as one backup file
+//   backup_rows.h             a backup that holds a snapshot's rows instead of its files
 //   copy_on_write.h           turns copy-on-write off for the log's directory
 //   input_file.h              opens a named file or stdin
 #pragma once

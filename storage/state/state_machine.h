@@ -4,6 +4,7 @@
 //   failed_comparison.h  what a command reports about its first false comparison
 //   record.h          a key's value and metadata; stored_record.h encodes them
 //   readable_state.h  the interface through which commands and views read
+//   live_rows.h       what a backup holds
 //   skip_limit.h      counts and limits the deleted rows that a read steps over
 //   key_space.h       the interface through which commands write
 //   work.h            the work of a command and its limits; counting_state.h counts it
@@ -36,6 +37,7 @@
 #include "storage/state/engine_stats.h"
 #include "storage/state/failed_comparison.h"
 #include "storage/state/history_status.h"
+#include "storage/state/live_rows.h"
 #include "storage/state/readable_state.h"
 #include "storage/state/record.h"
 #include "storage/state/work.h"
@@ -322,6 +324,11 @@ class StateMachine {
   // is kCorrupt. kNoSpace: try again later. After a failure a part of it may be there, also at
   // `directory`.tmp. Cheap to write: files that do not change are linked. One at a time.
   virtual Result<raft::SnapshotMark> Checkpoint(const std::string& directory) = 0;
+  // The rows of a checkpoint, or null if this state machine offers none. The result opens nothing
+  // before its first read, and may outlive this object. Any thread.
+  virtual std::unique_ptr<LiveRows> RowsOfCheckpoint(const std::string& /*directory*/) const {
+    return nullptr;
+  }
   // True while a memtable is being written to the disk. Any thread.
   virtual bool flushing() const { return false; }
 };

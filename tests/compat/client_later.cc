@@ -109,6 +109,15 @@ void CheckGlobalPrefixes(Client& client) {
            client.AsyncChangeGlobal({.remove = add.add}, boost::asio::use_future).get());
 }
 
+void CheckSnapshotRows(Client& client) {
+  const auto taken = client.TakeStorageSnapshot();
+  if (!SUCCEEDS("TakeStorageSnapshot", taken)) return;
+  CHECK("SnapshotTaken::has_rows", taken->has_rows);
+  const auto rows = client.ReadSnapshot(
+      {.snapshot = taken->id, .file = kSnapshotRowsFile, .bytes = 16}, {.node = taken->node});
+  CHECK("kSnapshotRowsFile", rows && rows->size() == 16);
+}
+
 void CheckBackupRecords(Client& client) {
   const auto taken = client.TakeStorageSnapshot();
   if (!SUCCEEDS("TakeStorageSnapshot", taken)) return;
@@ -208,6 +217,7 @@ void CheckLater(Client& client) {
   CheckAccess(client);
   CheckRevoking(client);
   CheckVerification(client);
+  CheckSnapshotRows(client);
   CheckBackupRecords(client);
   CheckGlobalPrefixes(client);
 }

@@ -82,7 +82,7 @@ class OneNode(Programs):
 
     def restore(self, backup):
         short = self.cluster.directory / "short"
-        short.write_bytes(backup.read_bytes()[:2000])
+        short.write_bytes(backup.read_bytes()[:-20])  # A backup of one key has only a few hundred bytes.
         self.inspect(f"backup {short} --verify", 1)
         node = self.cluster[1]
         node.data_dir = self.cluster.directory / "restored"

@@ -10,6 +10,7 @@
 #include "base/crc32c.h"
 #include "base/little_endian.h"
 #include "storage/files/backup.h"
+#include "storage/files/backup_rows.h"
 #include "storage/files/manifest.h"
 #include "tests/fuzz/target.h"
 #include "tests/support/memory_file_system.h"
@@ -84,11 +85,17 @@ void CheckBackup(const std::string& backup) {
     return;
   }
   const Manifest& manifest = contents->manifest;
-  QUORATE_ASSERT(backup.starts_with(storage::BackupHeader(manifest)), "a header has one form");
+  const auto header = storage::ReadBackupHeader(**file);
+  QUORATE_ASSERT(header && backup.starts_with(storage::BackupHeader(header->manifest)),
+                 "a header has one form");
   QUORATE_ASSERT(contents->files_begin + manifest.bytes() == backup.size(),
                  "a backup is as long as it says");
   QUORATE_ASSERT(storage::VerifyBackup(**file, *contents).has_value() == IsRight(backup, manifest),
                  "a backup is verified if its checksums match, and only then");
+  if (!storage::HoldsRows(manifest)) return;
+  const auto ignore = [](std::string_view /*block*/) { return storage::Status(); };
+  QUORATE_ASSERT(!storage::ReadRowBlocks(**file, *contents, ignore) || IsRight(backup, manifest),
+                 "rows are read only if their checksum matches");
 }
 
 Manifest Example(const std::vector<std::pair<std::string, std::string>>& files) {
@@ -123,6 +130,9 @@ std::vector<std::string> Seeds() {
     seeds.push_back('\0' + backup);
     seeds.push_back('\1' + backup);
   }
+  std::string rows = storage::FrameRowBlock("one") + storage::FrameRowBlock("another");
+  rows += storage::RowsTrailer(rows.size(), storage::Crc32c(rows));
+  seeds.push_back('\1' + storage::BackupHeader(storage::RowsManifest(Example({}))) + rows);
   return seeds;
 }
 

@@ -10,7 +10,7 @@ ROOT = Path(__file__).resolve().parents[2]
 TOOLS = "awk basename bash cat cksum cp cut dirname env grep mkdir mktemp paste readlink rm sed tail tee touch tr true uname"
 HEADERS = (
     "google/protobuf/arena.h boost/asio.hpp rocksdb/db.h openssl/ssl.h prometheus/registry.h spdlog/spdlog.h CLI/CLI.hpp "
-    "nlohmann/json.hpp tl/expected.hpp nghttp2/nghttp2.h crypt.h gtest/gtest.h"
+    "nlohmann/json.hpp tl/expected.hpp nghttp2/nghttp2.h lz4.h crypt.h gtest/gtest.h"
 )
 CMAKE = r"""
 [ "$1" != --version ] || { echo "cmake version ${CMAKE_VERSION:-4.4.0}"; exit; }

@@ -43,6 +43,7 @@ LIBRARIES = [
     "libboost-dev",
     "libprotobuf-dev",
     "librocksdb-dev",
+    "liblz4-dev",
     "prometheus-cpp-dev",
     "libspdlog-dev",
     "libcli11-dev",

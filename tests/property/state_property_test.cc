@@ -25,6 +25,7 @@
 #include "tests/property/event_checks.h"
 #include "tests/property/history_checks.h"
 #include "tests/property/pauses.h"
+#include "tests/support/row_backups.h"
 #include "tests/support/storage_test_util.h"
 
 namespace quorate::property {
@@ -413,7 +414,12 @@ class Scenario {
     const bool small_one = random_() % 2 == 0;
     Instance& victim = small_one ? small_ : large_;
     Instance& other = small_one ? large_ : small_;
-    if (round % 6 == 5) return RestoreBoth(victim, other);
+    if (round % 6 == 5) {
+      const storage::Status rows = storage::row_backups::CheckRowBackup(
+          other.state(), root_ / ("backup" + std::to_string(round)));
+      ASSERT_TRUE(rows) << rows.error().message;
+      return RestoreBoth(victim, other);
+    }
     if (round == 4) return victim.Repair(timeline_);  // a restore would end the complete log
     if (round % 3 == 2) return victim.Install(other.state());
     if (round % 3 == 0) {

@@ -57,4 +57,4 @@ add_dependencies(unit_check quorate-check)
 quorate_share_headers(0 fake_node host_names_test unit_client unit_etcd unit_gateway unit_patterns unit_server unit_tools)
 set_tests_properties(check_corpus_test PROPERTIES SKIP_REGULAR_EXPRESSION "no recorded histories")
 set_tests_properties(storage_database_test storage_database_disk_test storage_reclaim_test storage_memtable_test verify_test
-                     defragment_test cold_ranges_test separate_values_test PROPERTIES ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/state/rocksdb.supp)
+                     backup_rows_test defragment_test cold_ranges_test separate_values_test PROPERTIES ENVIRONMENT TSAN_OPTIONS=suppressions=${CMAKE_CURRENT_SOURCE_DIR}/state/rocksdb.supp)

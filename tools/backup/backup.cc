@@ -18,6 +18,7 @@
 #include "base/json_text.h"
 #include "base/transfer_window.h"
 #include "client/common/validation.h"
+#include "storage/files/backup_rows.h"
 #include "storage/files/posix_file_system.h"
 #include "tools/backup/backup_file.h"
 #include "tools/backup/backup_series.h"
@@ -35,6 +36,9 @@ namespace {
 // A node reads all of its database for a snapshot.
 constexpr std::chrono::minutes kSnapshotTimeout{60};
 constexpr std::chrono::seconds kPieceTimeout{30};
+// Before a piece of rows, a node may have to skip most of its database as garbage. That takes up to
+// this many times as long as the snapshot took.
+constexpr int kSnapshotTimesPerPiece = 4;
 constexpr std::chrono::seconds kRecordBackupTimeout{5};
 constexpr int kMaxKeptBackups = 10'000;
 // The bounds of the window. The largest holds 12 MiB, which is below a node's limit on the unread
@@ -164,12 +168,17 @@ tl::unexpected<Failure> Nonsense(const std::string& text) {
   return tl::make_unexpected(Failure{kExitOther, text, std::nullopt, /*of_node=*/true});
 }
 
-// The files of a snapshot in pieces, in the order of a backup.
+// The files of a snapshot in pieces, in the order of a backup. The pieces of rows never end.
 class Pieces {
  public:
   explicit Pieces(const storage::Manifest& manifest) : manifest_(manifest) {}
 
   std::optional<SnapshotPiece> Next() {
+    if (storage::HoldsRows(manifest_)) {
+      return SnapshotPiece{.snapshot = manifest_.id,
+                           .file = kSnapshotRowsFile,
+                           .offset = std::exchange(offset_, offset_ + kMaxSnapshotPieceBytes)};
+    }
     while (file_ < manifest_.files.size() && offset_ == manifest_.files[file_].bytes) {
       ++file_;
       offset_ = 0;
@@ -256,7 +265,9 @@ class Backup {
     if (const auto fetched = FetchFiles(**file); !fetched) {
       return tl::make_unexpected(fetched.error());
     }
-    if (const auto finished = (*file)->Finish(); !finished) return Failed(finished.error());
+    if (const auto finished = (*file)->Finish(); !finished) {
+      return Failed(finished.error(), finished.error().code == storage::ErrorCode::kCorrupt);
+    }
     return (*file)->bytes();
   }
 
@@ -335,7 +346,7 @@ class Backup {
     if (manifest->id != taken_.id || manifest->mark.position.index != taken_.index) {
       return Nonsense("the node sent the manifest of another snapshot");
     }
-    manifest_ = std::move(*manifest);
+    manifest_ = taken_.has_rows ? storage::RowsManifest(*manifest) : *manifest;
     return {};
   }
 
@@ -363,7 +374,8 @@ class Backup {
       if (asked.empty()) return {};
       const Result<std::string> part = source_->Await(std::move(asked.front().reply));
       if (!part) return Refused(part.error());
-      if (part->size() != asked.front().bytes) {
+      const bool is_short = part->size() != asked.front().bytes;
+      if (is_short && !taken_.has_rows) {
         return Nonsense("a snapshot file is truncated on the node: check its disk for corruption");
       }
       window.OnChunk(TimeSince(asked.front().at));
@@ -371,6 +383,7 @@ class Backup {
       if (const auto written = file.Append(*part); !written) {
         return Failed(written.error(), written.error().code == storage::ErrorCode::kCorrupt);
       }
+      if (is_short) return {};  // the end of the rows
       received += part->size();
       progress.Update(received / kUnit, received);
     }
@@ -378,7 +391,9 @@ class Backup {
 
   // A piece also waits for those that were requested before it.
   CallOptions PieceOptions(std::size_t ahead = 0) const {
-    return OptionsFor(settings_, taken_.node, kPieceTimeout * static_cast<int>(ahead / 2 + 1));
+    const auto took = std::chrono::ceil<std::chrono::milliseconds>(taken_.took);
+    const auto timeout = kPieceTimeout * static_cast<int>(ahead / 2 + 1);
+    return OptionsFor(settings_, taken_.node, timeout + kSnapshotTimesPerPiece * took);
   }
 
   ExitCode PrintDone(std::uint64_t bytes, bool recorded, const PrunedBackups& pruned) const {

@@ -10,6 +10,7 @@
 
 #include "base/crc32c.h"
 #include "storage/files/backup.h"
+#include "storage/files/backup_rows.h"
 #include "storage/files/files.h"
 #include "tools/backup/read_back.h"
 #include "tools/common/replaced_file.h"
@@ -147,7 +148,15 @@ storage::Status BackupFile::Write(std::string_view bytes) {
   return {};
 }
 
+storage::Status BackupFile::WriteToCurrentFile(std::string_view bytes) {
+  QUORATE_RETURN_IF_ERROR(Write(bytes));
+  crc_ = storage::Crc32c(bytes, crc_);
+  bytes_of_file_ += bytes.size();
+  return {};
+}
+
 storage::Status BackupFile::Append(std::string_view bytes) {
+  if (storage::HoldsRows(manifest_)) return WriteToCurrentFile(bytes);
   while (!bytes.empty()) {
     QUORATE_RETURN_IF_ERROR(CheckCompleted());
     if (number_ == manifest_.files.size()) {
@@ -156,9 +165,7 @@ storage::Status BackupFile::Append(std::string_view bytes) {
     }
     const std::uint64_t left = manifest_.files[number_].bytes - bytes_of_file_;
     const std::string_view part = bytes.substr(0, std::min<std::uint64_t>(left, bytes.size()));
-    QUORATE_RETURN_IF_ERROR(Write(part));
-    crc_ = storage::Crc32c(part, crc_);
-    bytes_of_file_ += part.size();
+    QUORATE_RETURN_IF_ERROR(WriteToCurrentFile(part));
     bytes.remove_prefix(part.size());
   }
   return CheckCompleted();
@@ -172,7 +179,7 @@ storage::Status BackupFile::CheckCompleted() {
     if (crc_ != expected.crc32c) {
       return storage::Fail(
           storage::ErrorCode::kCorrupt,
-          expected.name +
+          "the file " + expected.name +
               " of the snapshot does not match its checksum: it was corrupted on the node's disk "
               "or in transit. The backup was discarded. Retry, or select another node with --node");
     }
@@ -184,6 +191,10 @@ storage::Status BackupFile::CheckCompleted() {
 }
 
 storage::Status BackupFile::Finish() {
+  if (storage::HoldsRows(manifest_)) {
+    manifest_.files.front().bytes = bytes_of_file_;
+    bytes_ = offset_;
+  }
   QUORATE_RETURN_IF_ERROR(CheckCompleted());
   if (number_ < manifest_.files.size()) {
     return storage::Fail(storage::ErrorCode::kCorrupt,

@@ -44,12 +44,13 @@ class BackupFile {
   BackupFile& operator=(const BackupFile&) = delete;
 
   // The bytes of the manifest's files, one file after the other. kCorrupt: a file that they
-  // complete does not match its checksum.
+  // complete does not match its checksum. Rows may have any size, and only Finish() checks them.
   storage::Status Append(std::string_view bytes);
   // After the last Append(): syncs the file, verifies it from the disk and renames it to PATH.
   storage::Status Finish();
 
-  std::uint64_t bytes() const { return bytes_; }  // of the whole backup
+  // Of the whole backup. With rows, it is an estimate until Finish().
+  std::uint64_t bytes() const { return bytes_; }
 
  private:
   BackupFile(storage::FileSystem& files, std::string path, bool replace,
@@ -58,6 +59,7 @@ class BackupFile {
   storage::Status Begin();
   void Unlock();
   storage::Status Write(std::string_view bytes);
+  storage::Status WriteToCurrentFile(std::string_view bytes);
   storage::Status CheckCompleted();
   storage::Status Explain(const storage::Error& error) const;
 
@@ -65,9 +67,9 @@ class BackupFile {
   const std::string path_;
   const std::string temporary_;
   const bool replace_;
-  const storage::Manifest manifest_;
+  storage::Manifest manifest_;
   const std::string header_;
-  const std::uint64_t bytes_;
+  std::uint64_t bytes_;
   // Of PATH.tmp: two writers would mix. Held as long as there is one to remove.
   std::unique_ptr<storage::FileLock> lock_;
   std::unique_ptr<storage::File> file_;

@@ -200,7 +200,8 @@ Result<WrittenState> WriteState(storage::FileSystem& files, const BoltReader& fi
   auto versions = std::make_unique<Sorter>(runs, kSortedRunBytes);
   auto rows = std::make_unique<Sorter>(runs, kSortedRunBytes);
   auto values = std::make_unique<Sorter>(runs, kSortedRunBytes);
-  const auto created = storage::DatabaseBuilder::Create(scratch + "/database");
+  const auto created =
+      storage::DatabaseBuilder::Create(scratch + "/database", {.block_cache_bytes = 8 << 20});
   if (!created) return Forward(created);
   storage::DatabaseBuilder& database = **created;
 

@@ -133,9 +133,13 @@ struct SnapshotTaken {
   std::uint64_t log_first_index = 0;  // where the node's log starts now
   // It has every write committed before this time, by the clock of its node. Absent: unknown.
   std::optional<UnixTime> current_at{};
+  bool has_rows = false;  // kSnapshotRowsFile can be read
 };
 
 inline constexpr std::uint32_t kMaxSnapshotPieceBytes = 256 << 10;
+// As SnapshotPiece::file: only what a restore brings back, whereas the snapshot's files also hold
+// deleted values. Read it in order until a piece is short.
+inline constexpr std::uint32_t kSnapshotRowsFile = 0xffff'ffff;
 
 // A piece of a snapshot.
 struct SnapshotPiece {

@@ -5,18 +5,19 @@
 
 #include "base/feature_version.h"
 #include "storage/files/backup.h"
+#include "storage/files/backup_rows.h"
 #include "storage/files/files.h"
 #include "storage/files/first_term.h"
 #include "storage/files/input_file.h"
 #include "storage/files/copy_on_write.h"
+#include "storage/state/db/database_builder.h"
+#include "storage/state/db/row_block.h"
 
 namespace quorate::storage {
 namespace {
 
 Status Extract(FileSystem& files, const File& backup, const BackupContents& contents,
                const std::string& directory) {
-  QUORATE_RETURN_IF_ERROR(RemoveTree(files, directory));
-  QUORATE_RETURN_IF_ERROR(files.CreateDirectory(directory));
   std::uint64_t begin = contents.files_begin;
   for (const SnapshotFile& wanted : contents.manifest.files) {
     const Result<std::unique_ptr<File>> file =
@@ -29,6 +30,16 @@ Status Extract(FileSystem& files, const File& backup, const BackupContents& cont
     begin += wanted.bytes;
   }
   return files.SyncDirectory(directory);
+}
+
+Status BuildFromRows(const File& backup, const BackupContents& contents,
+                     const std::string& directory, const DatabaseOptions& options) {
+  const Result<std::unique_ptr<DatabaseBuilder>> builder =
+      DatabaseBuilder::Create(directory, options);
+  if (!builder) return Forward(builder);
+  const auto load = [&](std::string_view block) { return LoadRowBlock(block, **builder); };
+  QUORATE_RETURN_IF_ERROR(ReadRowBlocks(backup, contents, load));
+  return (*builder)->Flush();
 }
 
 }  // namespace
@@ -61,7 +72,11 @@ Result<std::unique_ptr<DataDir>> RestoreBackup(FileSystem& files, const std::str
   const raft::SnapshotMark start{contents->manifest.mark.position, configuration};
   const auto make = [&](const std::string& log_path) -> Status {
     const std::string directory = path + "/" + DataDir::FirstDatabaseName();
-    QUORATE_RETURN_IF_ERROR(Extract(files, **file, *contents, directory));
+    QUORATE_RETURN_IF_ERROR(RemoveTree(files, directory));
+    QUORATE_RETURN_IF_ERROR(files.CreateDirectory(directory));
+    QUORATE_RETURN_IF_ERROR(HoldsRows(contents->manifest)
+                                ? BuildFromRows(**file, *contents, directory, database)
+                                : Extract(files, **file, *contents, directory));
     QUORATE_RETURN_IF_ERROR(AdoptDatabase(directory, database, start));
     DisableCopyOnWrite(log_path);
     return Log::Create(files, log_path, log_options, start,

@@ -88,6 +88,9 @@ Result<Manifest> SnapshotStore::Take(StateMachine& state,
     return manifest;
   }
   kept.manifest = *manifest;
+  if (std::unique_ptr<LiveRows> rows = state.RowsOfCheckpoint(kept.directory)) {
+    kept.rows = std::make_unique<RowStream>(std::move(rows));
+  }
   kept_.push_back(std::move(kept));
   return manifest;
 }
@@ -108,6 +111,15 @@ Result<std::string> SnapshotStore::Read(std::uint64_t id, std::size_t file, std:
     kept->open_number = file;
   }
   return kept->open_file->Read(offset, bytes);
+}
+
+Result<std::string> SnapshotStore::ReadRows(std::uint64_t id, std::uint64_t offset,
+                                            std::size_t bytes) {
+  const auto kept = std::find_if(kept_.begin(), kept_.end(),
+                                 [id](const Kept& one) { return one.manifest.id == id; });
+  if (kept == kept_.end()) return Fail(ErrorCode::kNotFound, "the snapshot is no longer available");
+  if (kept->rows == nullptr) return Fail(ErrorCode::kInvalid, "the snapshot has no rows");
+  return kept->rows->Read(offset, bytes);
 }
 
 const Manifest* SnapshotStore::Find(std::uint64_t id) const {

@@ -15,6 +15,7 @@
 
 #include "base/file_system.h"
 #include "base/result.h"
+#include "src/node/snapshot/row_stream.h"
 #include "storage/files/manifest.h"
 #include "storage/state/state_machine.h"
 
@@ -37,6 +38,8 @@ class SnapshotStore {
   // its end. kNotFound: that snapshot is no longer kept.
   Result<std::string> Read(std::uint64_t id, std::size_t file, std::uint64_t offset,
                            std::size_t bytes);
+  // The same for the snapshot's rows, as RowStream::Read().
+  Result<std::string> ReadRows(std::uint64_t id, std::uint64_t offset, std::size_t bytes);
   const Manifest* Find(std::uint64_t id) const;
   Status Drop(std::uint64_t id);
 
@@ -46,6 +49,7 @@ class SnapshotStore {
     std::string directory;
     std::size_t open_number = 0;  // the file read last stays open
     std::unique_ptr<File> open_file;
+    std::unique_ptr<RowStream> rows;  // null if the state machine offers none
   };
 
   FileSystem& files_;

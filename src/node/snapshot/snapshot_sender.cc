@@ -141,6 +141,27 @@ void SnapshotSender::Read(const SnapshotRequest& request,
       });
 }
 
+// A failure drops nothing, because the client may have caused it while a peer needs the snapshot.
+void SnapshotSender::ReadRows(const SnapshotRequest& request,
+                              std::function<void(const storage::Result<std::string>&)> done) {
+  if (const auto kept = Find(request.snapshot); kept != kept_.end()) {
+    kept->last_asked = host_.Now();
+    ++kept->row_reads;
+  }
+  auto rows = std::make_shared<storage::Result<std::string>>();
+  RunOnLane(
+      [store = store_, request, rows] {
+        *rows = store->ReadRows(request.snapshot, request.offset, request.bytes);
+      },
+      [this, id = request.snapshot, rows, done = std::move(done)] {
+        if (const auto kept = Find(id); kept != kept_.end() && kept->row_reads > 0) {
+          kept->last_asked = host_.Now();
+          --kept->row_reads;
+        }
+        done(*rows);
+      });
+}
+
 bool SnapshotSender::IsSendingToPeer(raft::Time now) const {
   return std::any_of(kept_.begin(), kept_.end(), [&](const Kept& kept) {
     return kept.fetched && now < kept.last_moved + options_.give_up;
@@ -155,7 +176,8 @@ raft::Time SnapshotSender::NextDeadline() const {
 
 void SnapshotSender::Tick(raft::Time now) {
   std::vector<std::uint64_t> expired;
-  for (const Kept& kept : kept_) {
+  for (Kept& kept : kept_) {
+    if (kept.row_reads > 0) kept.last_asked = now;  // a read may have to skip much garbage
     if (Expiry(kept) <= now) expired.push_back(kept.manifest.id);
   }
   for (const std::uint64_t id : expired) Drop(id);

@@ -3,6 +3,7 @@
 //
 // This folder takes, transfers and installs snapshots. Read in this order:
 //   snapshot.h             their files, on the sending and on the receiving side
+//   row_stream.h           their rows, for backups
 //   snapshot_transfer.h    this file: snapshot_sender.cc and snapshot_receiver.cc
 //   snapshot_taker.h       when a snapshot is taken
 //   snapshot_installer.h   replaces the database with a fetched snapshot
@@ -82,6 +83,9 @@ class SnapshotSender {
   // The same for a reader on this node (a client's backup), who bounds what waits; `done` is called
   // once, maybe before this returns, and with `gone` if the snapshot is not kept.
   void Read(const SnapshotRequest& request, std::function<void(const SnapshotReply&)> done);
+  // Reads from the snapshot's rows, whatever file the request names. `done` is called once, later.
+  void ReadRows(const SnapshotRequest& request,
+                std::function<void(const storage::Result<std::string>&)> done);
   // Called when a kept snapshot has been dropped, so that it is no longer offered: it is not asked
   // for any more, had to make room, or cannot be read.
   void OnDropped(std::function<void(std::uint64_t id)> dropped) { dropped_ = std::move(dropped); }
@@ -104,6 +108,7 @@ class SnapshotSender {
     raft::Time last_asked{0};
     raft::Time last_moved{0};  // taken, or a peer got on with it
     bool fetched = false;      // by a peer, maybe in part
+    std::size_t row_reads = 0;  // in progress
   };
   struct Peer {
     std::size_t queued = 0;

@@ -80,7 +80,8 @@ bool RequestTracker::Admit(Request& request, const wire::RequestHeader& header) 
   if (!header.traceparent().empty()) ParseTraceparent(header.traceparent(), request.trace);
   if (header.deadline_ms() != 0) {
     const raft::Duration requested = std::chrono::milliseconds(header.deadline_ms());
-    const bool slow = request.type == wire::FrameType::kSnapshot;
+    const bool slow = request.type == wire::FrameType::kSnapshot ||
+                      request.type == wire::FrameType::kSnapshotRead;
     request.deadline = request.received + std::min(requested, slow ? limits_.max_snapshot_deadline
                                                                    : limits_.max_deadline);
     request.outlasts_deadline = requested >= limits_.max_deadline;

@@ -17,6 +17,7 @@
 #include "src/server/rpc/responder.h"
 #include "src/server/util/clock.h"
 #include "storage/files/inodes.h"
+#include "storage/state/commands/feature_gate.h"
 
 namespace quorate::server {
 namespace {
@@ -42,6 +43,8 @@ wire::SnapshotTaken SnapshotTakenReply(const storage::Manifest& taken, const raf
   out.set_files(taken.files.size());
   out.set_manifest_bytes(taken.Encode().size());
   out.set_log_first_index(core.log().start().index + 1);
+  out.set_has_rows(taken.mark.configuration.feature_version >=
+                   storage::FeatureGate<storage::feature::kRowBackups>());
   return out;
 }
 
@@ -181,27 +184,43 @@ void SnapshotHandler::HandleRead(const wire::Frame& frame, Request request) {
   }
   const std::uint64_t ticket = deps_.requests.Track(std::move(request)).ticket;
   ++pending_chunks_;
+  const SnapshotRequest wanted{.snapshot = read.snapshot(),
+                               .file = read.has_file() ? read.file() : kManifestFile,
+                               .offset = read.offset(),
+                               .bytes = read.bytes()};
+  if (wanted.file == wire::kSnapshotRowsFile) {
+    return deps_.replica.snapshots().ReadRows(
+        wanted, [this, ticket](const storage::Result<std::string>& rows) { OnRows(ticket, rows); });
+  }
   deps_.replica.snapshots().Read(
-      {.snapshot = read.snapshot(),
-       .file = read.has_file() ? read.file() : kManifestFile,
-       .offset = read.offset(),
-       .bytes = read.bytes()},
-      [this, ticket](const SnapshotReply& chunk) { OnChunk(ticket, chunk); });
+      wanted, [this, ticket](const SnapshotReply& chunk) { OnChunk(ticket, chunk); });
 }
 
 void SnapshotHandler::OnChunk(std::uint64_t ticket, const SnapshotReply& chunk) {
+  if (!chunk.gone) return AnswerRead(ticket, chunk.data.view());
+  AnswerRead(ticket, tl::make_unexpected(fmt::format(
+                         "node {} no longer has snapshot {:016x}, or the snapshot has no such file",
+                         deps_.replica.core().id(), chunk.snapshot)));
+}
+
+void SnapshotHandler::OnRows(std::uint64_t ticket, const storage::Result<std::string>& rows) {
+  if (rows) return AnswerRead(ticket, std::string_view(*rows));
+  AnswerRead(ticket,
+             tl::make_unexpected(fmt::format("node {} cannot read the snapshot: {}",
+                                             deps_.replica.core().id(), rows.error().message)));
+}
+
+void SnapshotHandler::AnswerRead(std::uint64_t ticket,
+                                 const tl::expected<std::string_view, std::string>& chunk) {
   --pending_chunks_;
   const PendingRequest* pending = deps_.requests.Find(ticket);
   if (pending == nullptr) return;  // its deadline has passed
   const Request& request = pending->request;
-  if (chunk.gone) {
-    deps_.responder.Reject(
-        request,
-        MakeError(wire::SNAPSHOT_GONE, fmt::format("node {} no longer has snapshot {:016x}, or the "
-                                                   "snapshot has no such file. Take a new snapshot",
-                                                   deps_.replica.core().id(), chunk.snapshot)));
-  } else if (deps_.replies.AskForRoom(request, chunk.data.view().size())) {
-    deps_.responder.Send(request, deps_.responder.NewHeader(), chunk.data.view());
+  if (!chunk) {
+    deps_.responder.Reject(request,
+                           MakeError(wire::SNAPSHOT_GONE, chunk.error() + ". Take a new snapshot"));
+  } else if (deps_.replies.AskForRoom(request, chunk->size())) {
+    deps_.responder.Send(request, deps_.responder.NewHeader(), *chunk);
   } else {
     deps_.responder.RejectForMemory(request);
   }

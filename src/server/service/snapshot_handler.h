@@ -1,9 +1,10 @@
-// Takes a snapshot for a backup, and serves its files in chunks.
+// Takes a snapshot for a backup, and serves its rows or its files in chunks.
 #pragma once
 
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 
 #include "base/result.h"
 #include "client/common/validation.h"
@@ -54,6 +55,9 @@ class SnapshotHandler {
   void OnTaken(std::uint64_t ticket, raft::Duration current_at,
                const storage::Result<storage::Manifest>& taken);
   void OnChunk(std::uint64_t ticket, const SnapshotReply& chunk);
+  void OnRows(std::uint64_t ticket, const storage::Result<std::string>& rows);
+  // The error says why the chunk is not available.
+  void AnswerRead(std::uint64_t ticket, const tl::expected<std::string_view, std::string>& chunk);
 
   const Deps deps_;
   raft::Time paced_until_{0};  // each snapshot of a limited user moves it forward by its cost

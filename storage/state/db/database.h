@@ -3,6 +3,7 @@
 //   database.h                       this file: opening it; database.cc connects the parts, and
 //                                    database_copy.cc examines and adopts copies
 //   database_builder.h               creates a database from sorted data
+//   checkpoint_rows.h row_block.h    select and encode the rows of a backup
 //   state_applier.h                  applies entries in batches
 //   engine.h                         RocksDB, and the layout of the data in it
 //   memtable_layers.h                applied writes that are only in memory
@@ -72,7 +73,7 @@ Status VerifyDatabase(const std::string& path, const DatabaseOptions& options);
 // records `start.configuration` from then on. Its sessions belong to another history: they are
 // gone, and the keys that were attached to them. Keys with a time to live keep what is left of it,
 // and so do leases. The history's floor rises above `start.position`, unless the database was
-// converted from etcd. Durable on return.
+// converted from etcd. Durable on return. Backups leave out what this removes (checkpoint_rows.h).
 Status AdoptDatabase(const std::string& path, const DatabaseOptions& options,
                      const raft::SnapshotMark& start);
 

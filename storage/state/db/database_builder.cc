@@ -8,6 +8,7 @@
 #include <utility>
 
 #include "storage/state/db/engine.h"
+#include "storage/state/env/table_ends.h"
 
 namespace quorate::storage {
 namespace {
@@ -38,6 +39,8 @@ class TableSeries {
     if (auto finished = table_->Finish(); !finished.ok()) return finished;
     table_.reset();
     bytes_ = 0;
+    TableEnds ends;
+    if (auto loaded = ends.Load(db_.GetOptions(&family_), path_); !loaded.ok()) return loaded;
     rocksdb::IngestExternalFileOptions options;
     options.move_files = true;
     options.write_global_seqno = false;
@@ -71,14 +74,19 @@ class IngestingBuilder final : public DatabaseBuilder {
     return status.ok() ? Status() : FailRocksDb(status, "writing a table");
   }
 
-  Status Finish(raft::Position position, const std::string& snapshot) override {
+  Status Flush() override {
     auto status = records_.FinishTable();
     if (status.ok() && values_) status = values_->FinishTable();
     if (status.ok()) status = rows_.FinishTable();
-    if (status.ok()) status = rows_.Add(kAppliedKey, EncodePosition(position));
-    if (status.ok()) status = rows_.FinishTable();
+    return status.ok() ? Status() : FailRocksDb(status, "writing a table");
+  }
+
+  Status Finish(raft::Position position, const std::string& snapshot) override {
+    QUORATE_RETURN_IF_ERROR(Flush());
+    QUORATE_RETURN_IF_ERROR(Add(Family::kRows, kAppliedKey, EncodePosition(position)));
+    QUORATE_RETURN_IF_ERROR(Flush());
     rocksdb::Checkpoint* created = nullptr;
-    if (status.ok()) status = rocksdb::Checkpoint::Create(engine_->db.get(), &created);
+    auto status = rocksdb::Checkpoint::Create(engine_->db.get(), &created);
     const std::unique_ptr<rocksdb::Checkpoint> checkpoint(created);
     if (status.ok()) status = checkpoint->CreateCheckpoint(snapshot);
     return status.ok() ? Status() : FailRocksDb(status, "creating " + snapshot);
@@ -93,8 +101,9 @@ class IngestingBuilder final : public DatabaseBuilder {
 
 }  // namespace
 
-Result<std::unique_ptr<DatabaseBuilder>> DatabaseBuilder::Create(const std::string& path) {
-  Result<std::unique_ptr<Engine>> engine = OpenEngine(path, {.block_cache_bytes = 8 << 20});
+Result<std::unique_ptr<DatabaseBuilder>> DatabaseBuilder::Create(const std::string& path,
+                                                                 const DatabaseOptions& options) {
+  Result<std::unique_ptr<Engine>> engine = OpenEngine(path, options);
   if (!engine) return Forward(engine);
   return std::make_unique<IngestingBuilder>(std::move(*engine));
 }

@@ -7,14 +7,16 @@
 
 #include "base/result.h"
 #include "raft/types.h"
+#include "storage/state/db/database.h"
 #include "storage/state/readable_state.h"
 
 namespace quorate::storage {
 
 class DatabaseBuilder {
  public:
-  // `path` is a new directory for the builder's own use. The caller removes it.
-  static Result<std::unique_ptr<DatabaseBuilder>> Create(const std::string& path);
+  // `path` is a new directory for the database.
+  static Result<std::unique_ptr<DatabaseBuilder>> Create(const std::string& path,
+                                                         const DatabaseOptions& options);
   virtual ~DatabaseBuilder() = default;
 
   // The keys of each family must ascend. engine.h describes the values.
@@ -22,6 +24,8 @@ class DatabaseBuilder {
   // Adds a separate value, to which one record or past row must refer (values/value_reference.h).
   // The names must ascend.
   virtual Status AddValue(std::string_view name, std::string_view value) = 0;
+  // Makes all that was added a durable part of the database.
+  virtual Status Flush() = 0;
   // Creates the directory `snapshot`, with the files of a database at `position`.
   virtual Status Finish(raft::Position position, const std::string& snapshot) = 0;
 };

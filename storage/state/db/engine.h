@@ -168,8 +168,10 @@ void StepBack();
 
 // kCorrupt: damaged.
 Result<std::unique_ptr<Engine>> OpenEngine(const std::string& path, const DatabaseOptions& options);
-// Changes nothing in `path`, not even RocksDB's own notes. Reads only.
-Result<std::unique_ptr<Engine>> OpenEngineToRead(const std::string& path,
-                                                 const DatabaseOptions& options);
+// Changes nothing in `path`, not even RocksDB's own notes. Reads only. Without a `block_cache`, it
+// gets one of its own.
+Result<std::unique_ptr<Engine>> OpenEngineToRead(
+    const std::string& path, const DatabaseOptions& options,
+    const std::shared_ptr<rocksdb::Cache>& block_cache = nullptr);
 
 }  // namespace quorate::storage

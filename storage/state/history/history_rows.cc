@@ -11,7 +11,6 @@
 namespace quorate::storage {
 namespace {
 
-constexpr std::string_view kChangeRows = "h/c";
 constexpr std::string_view kMarkRows = "h/m";
 constexpr std::size_t kKeyGroupBytes = 8;
 constexpr std::size_t kKeyContinues = kKeyGroupBytes + 1;

@@ -27,6 +27,7 @@ inline constexpr std::string_view kHistoryStateRow = "h/s";
 inline constexpr std::string_view kNewClusterRow = "h/new";
 inline constexpr std::string_view kPastRows = "h/p";
 inline constexpr std::string_view kPastRowsEnd = "h/q";
+inline constexpr std::string_view kChangeRows = "h/c";
 inline constexpr std::string_view kChangeRowsEnd = "h/d";
 inline constexpr std::string_view kMarkRowsEnd = "h/n";
 

@@ -132,7 +132,7 @@ class Backups(ClusterTest):
         middle[len(whole) // 2] ^= 1
         bad = {"corrupt": bytes(middle), "truncated|should have": whole[:-1], "not a Quorate backup": b"something else\n" * 100,
                "an etcd snapshot.*moving-from-etcd": bytes(16) + b"\xed\xda\x0c\xed" + bytes(100),
-               "does not support": whole.replace(b"quorate backup 1\n", b"quorate backup 9\n", 1)}
+               "does not support": whole.replace(b"quorate backup 3\n", b"quorate backup 9\n", 1)}
         other = self.other_cluster()
         node = other[1]
         for text, data in bad.items():

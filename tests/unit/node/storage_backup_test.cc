@@ -13,6 +13,7 @@
 #include "src/node/recovery/restore.h"
 #include "src/node/snapshot/snapshot.h"
 #include "storage/files/backup.h"
+#include "storage/files/backup_rows.h"
 #include "storage/files/posix_file_system.h"
 #include "tests/support/crashing_file_system.h"
 #include "tests/support/storage_test_util.h"
@@ -56,7 +57,8 @@ Status OpenAndVerify(const std::string& bytes) {
   return VerifyBackup(file, *contents);
 }
 
-class BackupTest : public testing::Test {
+// The parameter is true for a backup of rows, and false for one of files.
+class BackupTest : public testing::TestWithParam<bool> {
  protected:
   void SetUp() override {
     auto state = OpenDatabase(root_ / "source", kDatabase);
@@ -66,10 +68,14 @@ class BackupTest : public testing::Test {
     SnapshotStore store(files_, root_ / "snapshots", 0xabc);
     const auto taken = store.Take(**state, {}, kBackupId);
     ASSERT_TRUE(taken) << taken.error().message;
-    manifest_ = *taken;
+    manifest_ = GetParam() ? RowsManifest(*taken) : *taken;
     bytes_ = BackupHeader(manifest_);
     for (std::size_t i = 0; i < manifest_.files.size(); ++i) {
-      bytes_ += *store.Read(kBackupId, i, 0, manifest_.files[i].bytes);
+      const auto part = GetParam() ? store.ReadRows(kBackupId, 0, 1 << 20)
+                                   : store.Read(kBackupId, i, 0, manifest_.files[i].bytes);
+      ASSERT_TRUE(part) << part.error().message;
+      manifest_.files[i].bytes = part->size();
+      bytes_ += *part;
     }
     WriteBackup(bytes_);
   }
@@ -107,7 +113,7 @@ class BackupTest : public testing::Test {
   std::string bytes_;
 };
 
-TEST_F(BackupTest, IsReadBack) {
+TEST_P(BackupTest, IsReadBack) {
   const StringFile file(bytes_);
   const auto contents = OpenBackup(file);
   ASSERT_TRUE(contents) << contents.error().message;
@@ -116,7 +122,7 @@ TEST_F(BackupTest, IsReadBack) {
   EXPECT_TRUE(VerifyBackup(file, *contents));
 }
 
-TEST_F(BackupTest, EveryTruncationIsRefused) {
+TEST_P(BackupTest, EveryTruncationIsRefused) {
   const std::size_t header = BackupHeader(manifest_).size();
   for (std::size_t size = 0; size < bytes_.size(); size += size < header + 50 ? 1 : 97) {
     ASSERT_FALSE(OpenAndVerify(bytes_.substr(0, size))) << size;
@@ -126,7 +132,7 @@ TEST_F(BackupTest, EveryTruncationIsRefused) {
   EXPECT_EQ(longer.error().code, ErrorCode::kCorrupt);
 }
 
-TEST_F(BackupTest, EveryFlippedBitIsRefused) {
+TEST_P(BackupTest, EveryFlippedBitIsRefused) {
   const std::size_t header = BackupHeader(manifest_).size();
   for (std::size_t at = 0; at < bytes_.size(); at += at < header + 50 ? 1 : 97) {
     for (int bit = 0; bit < (at < header ? 8 : 1); ++bit) {
@@ -137,13 +143,13 @@ TEST_F(BackupTest, EveryFlippedBitIsRefused) {
   }
 }
 
-TEST_F(BackupTest, WhatIsNoBackupAndWhatIsNewerAreNamed) {
+TEST_P(BackupTest, WhatIsNoBackupAndWhatIsNewerAreNamed) {
   const Status other = OpenAndVerify("something else, and quite long enough to hold a header");
   ASSERT_FALSE(other);
   EXPECT_EQ(other.error().code, ErrorCode::kMismatch);
   EXPECT_NE(other.error().message.find("not a Quorate backup"), std::string::npos);
   std::string newer = bytes_;
-  newer[newer.find('1')] = '2';
+  newer[newer.find('\n') - 1] = '9';
   const Status refused = OpenAndVerify(newer);
   ASSERT_FALSE(refused);
   EXPECT_EQ(refused.error().code, ErrorCode::kMismatch);
@@ -160,7 +166,7 @@ TEST(RestoreTest, AHoldCannotLowerTheFeatureVersion) {
   EXPECT_EQ(lower.error().code, ErrorCode::kInvalid);
 }
 
-TEST_F(BackupTest, RestoresANodeUnderANewConfiguration) {
+TEST_P(BackupTest, RestoresANodeUnderANewConfiguration) {
   {
     const auto restored = Restore();
     ASSERT_TRUE(restored) << restored.error().message;
@@ -183,7 +189,7 @@ std::map<std::string, std::string> TreeOf(const std::string& directory) {
   return tree;
 }
 
-TEST_F(BackupTest, ADirectoryInUseIsLeftAlone) {
+TEST_P(BackupTest, ADirectoryInUseIsLeftAlone) {
   {
     const auto live = Restore();
     ASSERT_TRUE(live);
@@ -198,7 +204,7 @@ TEST_F(BackupTest, ADirectoryInUseIsLeftAlone) {
   EXPECT_EQ(TreeOf(root_ / "node"), before);
 }
 
-TEST_F(BackupTest, ADamagedBackupMakesNothing) {
+TEST_P(BackupTest, ADamagedBackupMakesNothing) {
   std::string damaged = bytes_;
   damaged.back() ^= 1;
   WriteBackup(damaged);
@@ -208,7 +214,7 @@ TEST_F(BackupTest, ADamagedBackupMakesNothing) {
   EXPECT_FALSE(fs::exists(root_ / "node"));
 }
 
-TEST_F(BackupTest, ARestoreMayDieAtAnyChangeAndBeDoneAgain) {
+TEST_P(BackupTest, ARestoreMayDieAtAnyChangeAndBeDoneAgain) {
   const auto expect_whole = [this](const DataDir& directory) {
     const auto mark = ReadDatabaseMark(directory.database_path(), kDatabase);
     ASSERT_TRUE(mark) << mark.error().message;
@@ -232,8 +238,10 @@ TEST_F(BackupTest, ARestoreMayDieAtAnyChangeAndBeDoneAgain) {
     ASSERT_TRUE(again) << changes << ": " << again.error().message;
     expect_whole(**again);
   }
-  EXPECT_GT(changes, 20);
+  EXPECT_GT(changes, GetParam() ? 10 : 20);  // RocksDB writes the tables of rows itself
 }
+
+INSTANTIATE_TEST_SUITE_P(FilesAndRows, BackupTest, testing::Bool());
 
 }  // namespace
 }  // namespace quorate::storage::storage_backup_test

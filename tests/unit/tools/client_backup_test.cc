@@ -9,6 +9,7 @@
 
 #include "base/crc32c.h"
 #include "storage/files/backup.h"
+#include "storage/files/backup_rows.h"
 #include "storage/files/posix_file_system.h"
 #include "tests/support/memory_file_system.h"
 #include "tools/backup/backup_file.h"
@@ -140,6 +141,23 @@ TEST_F(BackupFiles, DamageAndWrongLengthsLeaveNothing) {
     EXPECT_FALSE(WriteAll(**file, wrong, 300));
     file->reset();
     EXPECT_EQ(Names(), 0U);
+  }
+}
+
+TEST_F(BackupFiles, RowsMayHaveAnySizeButMustBeWhole) {
+  for (const std::string& block : {std::string("short"), kContents + kContents}) {
+    std::string rows = storage::FrameRowBlock(block);
+    rows += storage::RowsTrailer(rows.size(), storage::Crc32c(rows));
+    for (const std::string& contents :
+         {std::string(), rows.substr(0, rows.size() - 1), "x" + rows.substr(1), rows}) {
+      auto file =
+          BackupFile::Create(*files_, path_, /*replace=*/true, storage::RowsManifest(manifest_));
+      ASSERT_TRUE(file);
+      ASSERT_EQ(WriteAll(**file, contents, 5000).has_value(), contents == rows);
+      if (contents != rows) continue;
+      EXPECT_EQ((*file)->bytes(), std::filesystem::file_size(path_));
+    }
+    EXPECT_EQ(Names(), 1U);
   }
 }
 
