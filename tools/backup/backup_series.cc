@@ -85,21 +85,19 @@ storage::Result<std::string> BackupSeries::PrepareNext(std::time_t now) {
   return directory_ + SeriesName(cluster_id_, utc, highest + 1);
 }
 
-std::vector<std::string> BackupSeries::NewestFirst(std::uint64_t new_index,
-                                                   PrunedBackups& pruned) const {
-  std::multimap<std::uint64_t, std::string> by_index;
-  std::uint64_t previous = 0;
+std::vector<std::string> BackupSeries::OwnNewestFirst(const storage::Manifest& newest,
+                                                      PrunedBackups& pruned) const {
+  std::multimap<raft::Index, std::string> by_index;
+  raft::Index previous = 0;
   for (const std::string& path : earlier_) {
-    const auto mark = ReadMark(path);
-    const std::uint64_t index = mark ? mark->position.index : previous;
-    if (index > new_index) {
-      pruned.warnings.push_back(path +
-                                " does not count towards --keep: it is ahead of this "
-                                "cluster, so it may be of a restored copy. Rename it");
+    const auto index = ReadOwnIndex(path, newest);
+    if (!index) {
+      pruned.warnings.push_back(
+          path + " was not removed, and does not count towards --keep: " + index.error().message);
       continue;
     }
-    by_index.emplace(index, path);
-    previous = index;
+    previous = index->value_or(previous);
+    by_index.emplace(previous, path);
   }
   std::vector<std::string> paths;
   paths.reserve(by_index.size());
@@ -110,54 +108,47 @@ std::vector<std::string> BackupSeries::NewestFirst(std::uint64_t new_index,
 
 PrunedBackups BackupSeries::Prune(std::size_t keep, const storage::Manifest& newest) const {
   PrunedBackups pruned;
-  std::set<std::uint64_t> covered{newest.mark.configuration.incarnation};  // by a good backup
   std::size_t good = 1;
-  for (const std::string& path : NewestFirst(newest.mark.position.index, pruned)) {
-    const auto mark = ReadMark(path);
-    const bool last_of_incarnation = mark && !covered.contains(mark->configuration.incarnation);
-    if (good >= keep && !last_of_incarnation) {
-      Remove(path, pruned);
-    } else if (const storage::Status verified = Verify(path); !verified) {
-      pruned.warnings.push_back(path +
-                                " does not count towards --keep: " + verified.error().message);
+  for (const std::string& path : OwnNewestFirst(newest, pruned)) {
+    if (good < keep) {
+      const storage::Status verified = ReadBackBackup(files_, path);
+      if (verified) {
+        ++good;
+      } else {
+        pruned.warnings.push_back(path +
+                                  " does not count towards --keep: " + verified.error().message);
+      }
+    } else if (const storage::Status removed = files_.Remove(path); removed) {
+      pruned.removed.push_back(path);
     } else {
-      if (mark) covered.insert(mark->configuration.incarnation);
-      if (++good <= keep) continue;
-      pruned.warnings.push_back(path +
-                                " was not removed: it is the newest backup from before a restore, "
-                                "and that cluster may still be in use. Rename or delete it");
+      pruned.warnings.push_back(path + " was not removed: " + removed.error().message);
     }
   }
   return pruned;
 }
 
-storage::Result<raft::SnapshotMark> BackupSeries::ReadMark(const std::string& path) const {
+storage::Result<std::optional<raft::Index>> BackupSeries::ReadOwnIndex(
+    const std::string& path, const storage::Manifest& newest) const {
   const auto file = files_.Open(path, storage::OpenMode::kReadOnly);
   if (!file) return storage::Forward(file);
-  if ((*file)->Size().value_or(1) == 0)
-    return storage::Fail(storage::ErrorCode::kCorrupt, "it is empty");
-  const auto contents = storage::OpenBackup(**file);
-  if (!contents) return storage::Forward(contents);
-  if (contents->manifest.PublicClusterId() == cluster_id_) return contents->manifest.mark;
-  return storage::Fail(storage::ErrorCode::kMismatch,
-                       "it is a backup of another cluster. Rename it");
-}
-
-storage::Status BackupSeries::Verify(const std::string& path) const {
-  if (const auto own = ReadMark(path); !own) return storage::Forward(own);
-  return ReadBackBackup(files_, path);
-}
-
-// A file that is unreadable or has another format may be valuable, so it stays.
-void BackupSeries::Remove(const std::string& path, PrunedBackups& pruned) const {
-  const auto own = ReadMark(path);
-  const bool may_be_valuable = !own && own.error().code != storage::ErrorCode::kCorrupt;
-  const storage::Status removed = may_be_valuable ? storage::Forward(own) : files_.Remove(path);
-  if (removed) {
-    pruned.removed.push_back(path);
-  } else {
-    pruned.warnings.push_back(path + " was not removed: " + removed.error().message);
+  if ((*file)->Size().value_or(1) == 0) return std::nullopt;
+  const auto header = storage::ReadBackupHeader(**file);
+  if (!header) return storage::Forward(header);
+  const auto foreign = [](const std::string& reason) {
+    return storage::Fail(storage::ErrorCode::kMismatch, reason + ". Move or delete it");
+  };
+  const raft::SnapshotMark& mark = header->manifest.mark;
+  if (header->manifest.PublicClusterId() != cluster_id_) {
+    return foreign("it is a backup of another cluster");
   }
+  if (mark.configuration.incarnation != newest.mark.configuration.incarnation) {
+    return foreign(
+        "it is of another incarnation, such as a clone or this cluster before a restore");
+  }
+  if (mark.position.index > newest.mark.position.index) {
+    return foreign("it is ahead of this cluster, so it may be of a copy of its data directories");
+  }
+  return mark.position.index;
 }
 
 }  // namespace quorate::tools

@@ -9,6 +9,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <ctime>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -32,16 +33,18 @@ class BackupSeries {
   // Removes the partial files of killed runs, and returns the path for the next backup.
   storage::Result<std::string> PrepareNext(std::time_t now);
   // Call this once that backup is complete. It keeps the new backup and the `keep` - 1 newest
-  // others that pass verification, and removes those that are older than all of them. The newest
-  // backup of each other incarnation stays too, because that cluster may still be in use.
+  // others that pass verification, and removes those that are older than all of them. Only files of
+  // the same incarnation count, because another one may still be in use.
   PrunedBackups Prune(std::size_t keep, const storage::Manifest& newest) const;
 
  private:
-  std::vector<std::string> NewestFirst(std::uint64_t new_index, PrunedBackups& pruned) const;
-  // Fails unless the file is a backup of this cluster.
-  storage::Result<raft::SnapshotMark> ReadMark(const std::string& path) const;
-  storage::Status Verify(const std::string& path) const;
-  void Remove(const std::string& path, PrunedBackups& pruned) const;
+  // Warns of each file that it leaves out.
+  std::vector<std::string> OwnNewestFirst(const storage::Manifest& newest,
+                                          PrunedBackups& pruned) const;
+  // Returns the index of a backup that `newest` may replace, or nullopt for an empty file. Any
+  // other file may be valuable, and the error says why.
+  storage::Result<std::optional<raft::Index>> ReadOwnIndex(const std::string& path,
+                                                           const storage::Manifest& newest) const;
 
   storage::FileSystem& files_;
   const std::string directory_;  // ends with a slash

@@ -86,28 +86,30 @@ class Series(ClusterTest):
         last = self.backup("--keep", 2)
         self.assertEqual(self.files(), {newer, last})
 
-    def test_a_restored_cluster_continues_the_series(self):
-        restored, later = self.backup(), self.backup()
-        with Cluster(1, flags=["--restore", str(restored)]) as copy:
-            copy.wait_ready()
-            report = json.loads(copy.quorate("--json", "backup", "--dir", self.directory, "--keep", 2)[1])
-        from_copy = pathlib.Path(report["file"])
-        self.assertEqual((self.files(), report["warnings"]), ({later, from_copy}, []))
+    def test_a_clone_and_its_original_remove_only_their_own_backups(self):
+        def named(report):
+            return {pathlib.Path(warning.split()[0]) for warning in report["warnings"]}
 
-        # The original cluster neither counts nor removes the backup of its copy.
-        report = self.json("backup", "--dir", self.directory, "--keep", 1)
-        self.assertEqual(self.files(), {from_copy, pathlib.Path(report["file"])})
-        self.assertEqual([warning.split()[0] for warning in report["warnings"]], [str(from_copy)])
-
-    def test_the_newest_backup_of_another_incarnation_stays(self):
-        restored, newest = self.backup(), self.backup()
-        with Cluster(1, flags=["--restore", str(restored)]) as copy:
-            copy.wait_ready()
+        originals = [self.backup() for _ in range(4)]
+        os.truncate(originals[0], 5000)
+        with Cluster(1, flags=["--restore", str(originals[1])]) as clone:
+            clone.wait_ready()
             reports = [
-                json.loads(copy.quorate("--json", "backup", "--dir", self.directory, "--keep", 1)[1]) for _ in range(2)
+                json.loads(clone.quorate("--json", "backup", "--dir", self.directory, "--keep", 2)[1]) for _ in range(3)
             ]
-        self.assertEqual(self.files(), {newest, pathlib.Path(reports[1]["file"])})
-        self.assertEqual([warning.split()[0] for warning in reports[1]["warnings"]], [str(newest)])
+        clones = {pathlib.Path(report["file"]) for report in reports[1:]}
+        self.assertEqual((self.files(), named(reports[2])), ({*originals, *clones}, {*originals}))
+        self.assertIn("another incarnation", reports[2]["warnings"][0])
+
+        report = self.json("backup", "--dir", self.directory, "--keep", 2)
+        self.assertEqual((self.files(), named(report)), ({*clones, originals[3], pathlib.Path(report["file"])}, clones))
+
+    def test_a_file_of_an_unknown_incarnation_stays(self):
+        unknown = self.backup()
+        os.truncate(unknown, 40)
+        report = self.json("backup", "--dir", self.directory, "--keep", 1)
+        self.assertEqual(self.files(), {unknown, pathlib.Path(report["file"])})
+        self.assertEqual([warning.split()[0] for warning in report["warnings"]], [str(unknown)])
 
     def test_damaged_files_do_not_displace_good_ones(self):
         good, flipped, truncated, empty = (self.backup() for _ in range(4))
