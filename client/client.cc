@@ -443,6 +443,10 @@ Result<WriteReply> Client::RecordBackup(const SnapshotTaken& snapshot, const Cal
   return Wait<WriteReply>(*loop_, core_, MakeRecordBackup(snapshot, o));
 }
 
+Result<WriteReply> Client::RecordSentBackup(const SnapshotTaken& snapshot, const CallOptions& o) {
+  return Wait<WriteReply>(*loop_, core_, MakeRecordSentBackup(snapshot, o));
+}
+
 Result<WriteReply> Client::ExpectBackups(std::chrono::seconds max_age, const CallOptions& o) {
   return Wait<WriteReply>(*loop_, core_, MakeExpectBackups(max_age, o));
 }

@@ -5,7 +5,7 @@ quorate_library(quorate_tools
   auth/issued_certificates.cc auth/session.cc auth/session_list.cc
   auth/show_access.cc auth/users_and_roles.cc
   backup/backup.cc backup/backup_file.cc backup/backup_series.cc backup/backup_source.cc
-  backup/directory_lock.cc backup/read_back.cc
+  backup/confirm_backup.cc backup/directory_lock.cc backup/read_back.cc
   bench/bench.cc bench/load.cc bench/watch_load.cc bench/workload.cc bench/written_keys.cc
   cluster/freeze.cc cluster/leader_transfer.cc cluster/member_change.cc cluster/member_format.cc cluster/member_join.cc
   cluster/member_links.cc

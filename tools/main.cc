@@ -75,8 +75,8 @@ int Main(int argc, char** argv) {
   std::vector<Command> commands = AddWrites(syntax);
   for (const auto add :
        {AddGet, AddTransaction, AddLock, AddElect, AddScan, AddWatch, AddImport, AddExport, AddStatus,
-        AddDoctor, AddVerify, AddTrace, AddLogs, AddSnapshot, AddBackup, AddExpectBackups,
-        AddFreeze, AddBench, AddTest, AddCompletion}) {
+        AddDoctor, AddVerify, AddTrace, AddLogs, AddSnapshot, AddBackup, AddConfirmBackup,
+        AddExpectBackups, AddFreeze, AddBench, AddTest, AddCompletion}) {
     commands.push_back(add(syntax));
   }
   for (const auto add : {AddHistory, AddGlobalPrefixes, AddLease, AddMember, AddLeader, AddCerts, AddAccess, AddSession}) {

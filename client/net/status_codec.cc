@@ -13,7 +13,10 @@ BackupStatus DecodeBackupStatus(const wire::BackupStatus& from) {
   BackupStatus out{.index = from.index(),
                    .age = microseconds(from.age_us()),
                    .max_age = microseconds(from.max_age_us()),
-                   .overdue = from.overdue()};
+                   .overdue = from.overdue(),
+                   .sent_index = from.sent_index(),
+                   .tracks_streams = from.has_sent_at_us()};
+  if (from.sent_at_us() != 0) out.sent_at = UnixTime(microseconds(from.sent_at_us()));
   if (from.current_at_us() != 0) out.current_at = UnixTime(microseconds(from.current_at_us()));
   return out;
 }

@@ -21,6 +21,25 @@ internal::CallPtr NewBackupsCall(const wire::Command& command, const CallOptions
   return NewCommandCall(kUpdate, command, o);
 }
 
+internal::CallPtr NewRecordBackupCall(const SnapshotTaken& snapshot, bool only_sent,
+                                      const CallOptions& o) {
+  const auto time_us = snapshot.current_at.value_or(UnixTime()).time_since_epoch().count();
+  wire::Command command;
+  wire::UpdateBackups& update = *command.mutable_update_backups();
+  if (only_sent) {
+    update.set_sent_at_us(static_cast<std::uint64_t>(time_us));
+  } else {
+    update.set_current_at_us(static_cast<std::uint64_t>(time_us));
+  }
+  update.set_index(snapshot.index);
+  internal::CallPtr call = NewBackupsCall(command, o);
+  if (time_us <= 0) {
+    internal::Reject(*call, internal::Invalid("the age of the snapshot's data is unknown, because "
+                                              "its node had not reached a leader"));
+  }
+  return call;
+}
+
 }  // namespace
 
 internal::CallPtr AsyncCalls::MakeRevokeSessions(const SessionSelection& selection,
@@ -56,16 +75,12 @@ internal::CallPtr AsyncCalls::MakeStartVerification(const StateRange& range, con
 
 internal::CallPtr AsyncCalls::MakeRecordBackup(const SnapshotTaken& snapshot,
                                                const CallOptions& o) {
-  const auto time_us = snapshot.current_at.value_or(UnixTime()).time_since_epoch().count();
-  wire::Command command;
-  command.mutable_update_backups()->set_current_at_us(static_cast<std::uint64_t>(time_us));
-  command.mutable_update_backups()->set_index(snapshot.index);
-  internal::CallPtr call = NewBackupsCall(command, o);
-  if (time_us <= 0) {
-    Reject(*call, internal::Invalid("the age of the snapshot's data is unknown, because its node "
-                                    "had not reached a leader"));
-  }
-  return call;
+  return NewRecordBackupCall(snapshot, /*only_sent=*/false, o);
+}
+
+internal::CallPtr AsyncCalls::MakeRecordSentBackup(const SnapshotTaken& snapshot,
+                                                   const CallOptions& o) {
+  return NewRecordBackupCall(snapshot, /*only_sent=*/true, o);
 }
 
 internal::CallPtr AsyncCalls::MakeExpectBackups(std::chrono::seconds max_age,

@@ -34,10 +34,10 @@ quorate_library(quorate_etcd_api
   lease/keep_alive.cc lease/revision.cc lease/service.cc
   rpc/call_counters.cc rpc/exchange.cc rpc/key_space.cc rpc/request_parts.cc rpc/status.cc
   snapshot/bolt_writer.cc snapshot/contents.cc snapshot/hash.cc snapshot/jobs.cc snapshot/service.cc
-  snapshot/backup_ending.cc snapshot/snapshot_file.cc snapshot/store_call.cc
+  snapshot/snapshot_file.cc snapshot/store_call.cc
   watch/change_window.cc watch/delivery.cc watch/event.cc watch/feed.cc watch/hub.cc watch/invalid_token.cc watch/native_source.cc watch/registry.cc
   watch/fetcher.cc watch/other_members.cc watch/page_memory.cc watch/responder.cc watch/service.cc watch/staleness.cc watch/stream.cc)
 target_link_libraries(quorate_etcd_api PUBLIC quorate_sorter quorate_etcd_access quorate_etcd_json quorate_etcd_proto quorate_gateway
                       PRIVATE quorate_etcd_stored quorate_proto quorate_tls)
 quorate_split_rare_code(quorate_etcd_api auth/policy_ cluster/ dev_history health_watch probes scrapes unimplemented
-                        "snapshot/(backup_ending|jobs|service|store_call)")
+                        "snapshot/(jobs|service|store_call)")

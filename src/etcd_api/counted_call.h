@@ -43,7 +43,6 @@ class CountedCall final : public Call, public std::enable_shared_from_this<Count
   }
   std::size_t MemoryToSend(std::size_t bytes) const override { return call_->MemoryToSend(bytes); }
   bool writable() override { return call_->writable(); }
-  bool has_unsent_messages() override { return call_->has_unsent_messages(); }
   bool ended() const override { return call_->ended(); }
 
  private:

@@ -39,6 +39,10 @@ Json BackupStatusJson(const BackupStatus& backup) {
   json["max_age_seconds"] =
       backup.max_age.count() > 0 ? Json(InWholeSeconds(backup.max_age)) : Json();
   json["overdue"] = backup.overdue;
+  if (HasUnconfirmedBackup(backup)) {
+    json["unconfirmed"] = {{"time", FormatBackupTime(*backup.sent_at)},
+                           {"index", backup.sent_index}};
+  }
   return json;
 }
 
@@ -54,6 +58,15 @@ std::string DescribeLastBackup(const BackupStatus& backup) {
   }
   if (backup.max_age.count() > 0) text += ", expected every " + FormatDuration(backup.max_age);
   return text;
+}
+
+bool HasUnconfirmedBackup(const BackupStatus& backup) {
+  return backup.sent_at && *backup.sent_at > backup.current_at.value_or(UnixTime());
+}
+
+std::string DescribeSentBackup(const BackupStatus& backup) {
+  return FormatBackupTime(backup.sent_at.value_or(UnixTime())) + ", index " +
+         std::to_string(backup.sent_index);
 }
 
 }  // namespace quorate

@@ -21,6 +21,7 @@ constexpr std::string_view kBoltMagic = "\xed\xda\x0c\xed";
 constexpr std::size_t kBoltMagicOffset = 16;
 
 std::string DescribeOtherFile(std::string_view front) {
+  if (front.empty()) return "the file is empty, so it is not a Quorate backup";
   if (front.starts_with(kAnyMagic)) {
     return "this version does not support the backup's format. Use the version that wrote it, or a "
            "newer one";

@@ -11,6 +11,10 @@ struct BackupRecord {
   std::uint64_t index = 0;          // of that backup
   std::uint64_t max_age_us = 0;     // 0: backups are not expected
   std::uint64_t expected_since_us = 0;
+  // Like the first two, for the last backup that was sent as a stream. Its receiver may have lost
+  // it.
+  std::uint64_t sent_at_us = 0;
+  std::uint64_t sent_index = 0;
 
   bool IsOverdue(std::uint64_t now_us) const {
     const std::uint64_t start = std::max(current_at_us, expected_since_us);

@@ -20,6 +20,10 @@ void WriteBackupRecord(const BackupRecord& record, KeySpace& rows) {
   AppendInt(row, record.index);
   AppendInt(row, record.max_age_us);
   AppendInt(row, record.expected_since_us);
+  if (record.sent_at_us != 0) {
+    AppendInt(row, record.sent_at_us);
+    AppendInt(row, record.sent_index);
+  }
   rows.PutRow(kBackupRow, row);
 }
 
@@ -30,6 +34,9 @@ BackupRecord WithBackupUpdate(BackupRecord record, const wire::UpdateBackups& up
     record.expected_since_us = now_us;
   if (update.has_max_age_us()) {
     record.max_age_us = update.max_age_us();
+  } else if (update.has_sent_at_us()) {
+    record.sent_at_us = std::min<std::uint64_t>(update.sent_at_us(), now_us);
+    record.sent_index = record.sent_at_us != 0 ? update.index() : 0;
   } else if (update.current_at_us() >= record.current_at_us || record.current_at_us > now_us) {
     record.current_at_us = std::min<std::uint64_t>(update.current_at_us(), now_us);
     record.index = update.index();
@@ -45,15 +52,17 @@ Result<BackupRecord> ReadBackupRecord(const ReadableState& state) {
   const std::optional<std::string>& row = *read;
   if (!row) return BackupRecord{};
   const std::string_view bytes = *row;
-  if (bytes.size() != 4 * sizeof(std::uint64_t)) return FailForm();
+  const bool has_sent = bytes.size() == 6 * sizeof(std::uint64_t);
+  if (!has_sent && bytes.size() != 4 * sizeof(std::uint64_t)) return FailForm();
   const auto field = [bytes](std::size_t number) {
     return LoadInt<std::uint64_t>(bytes, number * sizeof(std::uint64_t));
   };
-  return BackupRecord{field(0), field(1), field(2), field(3)};
+  if (!has_sent) return BackupRecord{field(0), field(1), field(2), field(3)};
+  return BackupRecord{field(0), field(1), field(2), field(3), field(4), field(5)};
 }
 
 Status ExecuteBackupUpdate(const wire::UpdateBackups& update, KeySpace& rows, Applied& applied) {
-  if (!update.has_max_age_us() && update.current_at_us() == 0) {
+  if (!update.has_max_age_us() && update.current_at_us() == 0 && update.sent_at_us() == 0) {
     applied.outcome = Outcome::kRejected;
     return {};
   }

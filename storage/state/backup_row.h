@@ -1,4 +1,5 @@
-// Stores the BackupRecord in the row "backup/record", as four u64 in the order of its fields.
+// Stores the BackupRecord in the row "backup/record", as u64 in the order of its fields. The last
+// two are left out until a stream has been sent.
 #pragma once
 
 #include "client/proto/wire.pb.h"

@@ -123,6 +123,9 @@ void CheckBackupRecords(Client& client) {
   if (!SUCCEEDS("TakeStorageSnapshot", taken)) return;
   SUCCEEDS("RecordBackup", client.RecordBackup(*taken));
   SUCCEEDS("AsyncRecordBackup", client.AsyncRecordBackup(*taken, boost::asio::use_future).get());
+  SUCCEEDS("RecordSentBackup", client.RecordSentBackup(*taken));
+  SUCCEEDS("AsyncRecordSentBackup",
+           client.AsyncRecordSentBackup(*taken, boost::asio::use_future).get());
   SUCCEEDS("ExpectBackups", client.ExpectBackups(26h));
   BackupStatus backup;
   for (const Member& member : client.Members()) {
@@ -132,6 +135,8 @@ void CheckBackupRecords(Client& client) {
   const std::optional<UnixTime> current_at = taken->current_at;
   CHECK("BackupStatus", backup.current_at == current_at && backup.index == taken->index &&
                             backup.age < 1h && backup.max_age == 26h && !backup.overdue);
+  CHECK("BackupStatus::sent_at",
+        backup.tracks_streams && backup.sent_at == current_at && backup.sent_index == taken->index);
   SUCCEEDS("AsyncExpectBackups", client.AsyncExpectBackups(0s, boost::asio::use_future).get());
   FAILS_FINALLY("max_age", client.ExpectBackups(-1s), ErrorCode::kInvalid);
   FAILS_FINALLY("current_at", client.RecordBackup({}), ErrorCode::kInvalid);

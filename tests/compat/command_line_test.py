@@ -359,6 +359,12 @@ class ThreeNodes(Programs):
         self.quorate("expect-backups 0s", USAGE)
         self.quorate("role set --help", says="--backup")
 
+    def test_confirm_backup(self):
+        done = self.cluster.quorate("backup", "-")
+        self.assertEqual(done[0], 0, done[2])
+        self.quorate("--json confirm-backup", fields="backup_index index error")
+        self.quorate("confirm-backup")
+
     def test_users(self):
         self.quorate(
             "whoami",

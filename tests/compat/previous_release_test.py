@@ -201,6 +201,9 @@ class PreviousRelease(unittest.TestCase):
 
             done = run(command)
             self.assertEqual(done.returncode, 0, done.stderr)
+            if server == self.old:
+                done = run([client, "--endpoints", cluster.endpoints(), "confirm-backup"])
+                self.assertEqual(done.returncode, 0, done.stderr)
             for node in cluster:
                 if node is not follower:
                     node.pause()

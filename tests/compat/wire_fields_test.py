@@ -61,6 +61,10 @@ class Fields(unittest.TestCase):
         )
         self.assertEqual(self.connection.get(self.counter, deadline_ms=DEADLINE_MS).value, b"4")
 
+    def test_a_sent_backup_is_recorded(self):
+        update_backups, sent_at_us, index = 29, 5, 3
+        self.assertTrue(self.write(wire.encode((update_backups, wire.encode((sent_at_us, 1), (index, 7))))).ok)
+
     def test_a_report_names_at_most_64_results(self):
         self.assertEqual([self.report(*range(count)) for count in (64, 65)], [Code.OK, Code.INVALID])
 

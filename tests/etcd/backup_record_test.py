@@ -9,9 +9,8 @@ import unittest
 import proto_schema
 import wire
 from cluster import tls_environment, wait_until
-from etcd_client.snapshot import receive_blobs
 from etcd_support import EtcdTest
-from support import OK, REFUSED, Cluster
+from support import NOT_FOUND, OK, REFUSED, Cluster
 
 SCHEMA = proto_schema.load("client/proto/wire.proto")
 PERMISSION_DENIED, SNAPSHOT_READ = 7, 7
@@ -99,13 +98,70 @@ class Lifecycle(RecordTest):
         self.wait_for_record(self.cluster, index)
 
 
+class Streams(RecordTest):
+    size = 3
+
+    def finding(self):
+        self.expect(OK, "expect-backups", "1s")
+        wait_until(lambda: self.record()["overdue"], 30, "no backup is overdue")
+        lines = self.quorate("--json", "doctor")[1].decode().splitlines()
+        return next(line for line in lines if "BACKUP OVERDUE" in line)
+
+    def stream(self):
+        code, _, report = self.quorate("--json", "backup", "-")
+        self.assertEqual((code, json.loads(report)["recorded"]), (OK, False))
+        return json.loads(report)["index"]
+
+    def test_only_a_confirmed_one_counts(self):
+        self.expect(NOT_FOUND, "confirm-backup")
+        self.assertNotIn("confirm-backup", self.finding())
+        self.stream()
+        index, sent = self.stream(), time.time()
+        self.assertEqual((self.record()["index"], self.record()["unconfirmed"]["index"]), (None, index))
+        for node in self.cluster:
+            node.kill()
+        for node in self.cluster:
+            node.start()
+        self.cluster.wait_ready()
+        self.assertIn("quorate confirm-backup", self.finding())
+
+        for _ in range(2):
+            self.assertEqual(self.json("confirm-backup")["backup_index"], index)
+            self.assertEqual(self.record()["index"], index)
+            self.assertLessEqual(self.metric("last_timestamp_seconds"), sent)
+        self.assertNotIn("confirm-backup", self.finding())
+
+        # A late confirmation does not replace a newer backup.
+        self.assertIn("quorate confirm-backup", self.error_of(OK, "backup", "-"))
+        index = self.back_up()["index"]
+        self.expect(OK, "confirm-backup")
+        self.assertEqual(self.record()["index"], index)
+        self.expect(OK, "verify")
+
+
+class StreamsUnderAHold(Streams):
+    size = 1
+    flags = ("--hold-feature-version", "23")
+
+    def test_only_a_confirmed_one_counts(self):
+        index = self.stream()
+        self.assertGreater(len(list(self.grpc().start("Snapshot"))), 0)
+        self.assertIsNone(self.record()["index"])
+        self.assertIn("quorate confirm-backup", self.finding())
+        start = time.time()
+        self.expect(OK, "confirm-backup")
+        self.assertGreaterEqual(self.record()["index"], index)
+        self.assertTrue(start <= self.metric("last_timestamp_seconds") <= time.time())
+
+
 class PartialSnapshot(RecordTest):
     prefix = "etcd/"
 
     def is_recorded(self):
         revision = self.grpc().call("Put", key="inside").header.revision
         self.assertGreater(len(list(self.grpc().start("Snapshot"))), 0)
-        return (self.record() or {}).get("index", 0) >= revision
+        self.expect(OK, "confirm-backup")
+        return self.record()["index"] >= revision
 
     def test_a_snapshot_counts_only_if_it_has_all_keys(self):
         self.assertTrue(self.is_recorded())
@@ -157,8 +213,11 @@ class Permission(RecordTest):
         self.assertEqual(self.record()["index"], index)
         status, _, body = self.gateway(user="job").request("maintenance/snapshot", {})
         revision = int(json.loads(body.splitlines()[0])["result"]["header"]["revision"])
-        self.assertEqual((status, self.record()["index"]), (200, revision))
+        self.assertEqual((status, self.record()["index"]), (200, index))
+        self.expect(OK, "confirm-backup", env=self.job)
         self.etcdctl("snapshot", "save", self.cluster.directory / "s.db", user="job")
+        self.assertEqual(self.record()["index"], revision)
+        self.expect(OK, "confirm-backup", env=self.job)
         self.assertGreater(self.record()["index"], revision)
 
     def test_it_allows_nothing_else(self):
@@ -175,24 +234,15 @@ class Permission(RecordTest):
             self.assertIn("permission", self.error_of(REFUSED, *words.split(), env=self.job))
         for method in ("Hash", "HashKV", "Defragment", "UserList"):
             self.grpc_error(PERMISSION_DENIED, self.grpc(user="job").call, method)
-        self.assertEqual(self.connect("client").write(update(current_at_us=1)).code, wire.Code.DENIED)
-
-    def test_an_unread_etcd_snapshot_does_not_count(self):
-        self.grpc().call("Put", key="k", value=os.urandom(150_000))
-        before = self.record()["index"]
-        stream = self.grpc(user="job", window=1 << 14).start("Snapshot")
-        revision = stream.receive().header.revision
-        time.sleep(0.6)
-        self.assertEqual(self.record()["index"], before)
-        receive_blobs(stream)
-        self.assertEqual(self.record()["index"], revision)
+        for fields in ({"current_at_us": 1}, {"sent_at_us": 1}):
+            self.assertEqual(self.connect("client").write(update(**fields)).code, wire.Code.DENIED)
 
     def test_a_client_cannot_move_the_record_into_the_future_or_back(self):
         job, start = self.connect("job"), time.time()
         for fields in ({"current_at_us": 2**64 - 1, "now_us": 2**64 - 1}, {"current_at_us": 1, "now_us": 1}):
             self.assertTrue(job.write(update(**fields), 10_000).ok)
             self.assertTrue(start <= self.metric("last_timestamp_seconds") <= time.time())
-        for fields in ({}, {"max_age_us": 1}, {"max_age_us": 2**63}):
+        for fields in ({}, {"sent_at_us": 0}, {"max_age_us": 1}, {"max_age_us": 2**63}):
             self.assertEqual(job.write(update(**fields)).code, wire.Code.INVALID)
 
     def test_snapshots_and_chunks_are_limited(self):

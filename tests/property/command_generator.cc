@@ -321,7 +321,10 @@ void CommandGenerator::Fill(wire::UpdateBackups& update) {
   update.set_now_us(Number(index_ + 100));
   update.set_index(Number(index_ - 1));
   if (OneIn(3)) return update.set_max_age_us(OneIn(3) ? 0 : Number(kSecondUs));
-  if (!OneIn(10)) update.set_current_at_us(Number(index_ + Below(120)));
+  if (OneIn(10)) return;
+  const std::uint64_t time_us = Number(index_ + Below(120));
+  // A further draw would change all later commands of a seed.
+  index_ % 3 == 0 ? update.set_sent_at_us(time_us) : update.set_current_at_us(time_us);
 }
 
 void CommandGenerator::Fill(wire::ChangeGlobal& change) {

@@ -288,17 +288,24 @@ class Backup {
     return {};
   }
 
-  // A failure is only a warning, because the cluster may lack a quorum.
+  // Returns true if the backup counts. A failure is only a warning, because the cluster may lack a
+  // quorum.
   bool RecordInCluster() {
-    const auto recorded = client_.RecordBackup(
-        taken_, {.timeout = std::max<std::chrono::milliseconds>(kRecordBackupTimeout,
-                                                                settings_.deadline())});
+    const CallOptions options{.timeout = std::max<std::chrono::milliseconds>(kRecordBackupTimeout,
+                                                                             settings_.deadline())};
+    const bool is_stream = arguments_.to_stdout;
+    const auto recorded = is_stream ? client_.RecordSentBackup(taken_, options)
+                                    : client_.RecordBackup(taken_, options);
     // With --json, a streamed backup's stderr holds only the report.
-    if (!recorded && !(settings_.json && arguments_.to_stdout)) {
+    if (is_stream && settings_.json) return false;
+    // A cluster that cannot record streams accepts a confirmation nevertheless.
+    if (is_stream && (recorded || recorded.error().code == ErrorCode::kUnsupported)) {
+      PrintError("once the backup is stored, run `quorate confirm-backup` to make it count");
+    } else if (!recorded) {
       PrintError("the backup is complete, but the cluster has not recorded it: " +
                  recorded.error().detail);
     }
-    return recorded.has_value();
+    return recorded && !is_stream;
   }
 
   PrunedBackups Prune() {
@@ -512,6 +519,7 @@ Command AddBackup(Syntax app) {
       "record it, and --keep remove older files that --dir created for this incarnation of the\n"
       "cluster. It names those of a clone, or from before a restore, and leaves them.\n"
       "In a pipeline, use `set -o pipefail` to detect an incomplete backup.\n"
+      "A backup to stdout counts only after `quorate confirm-backup`.\n"
       "To test a backup, run quorate-inspect backup FILE --test-restore.\n"
       "To restore, start each node of a new cluster with quorated --bootstrap --restore FILE.\n"
       "Exit codes: 0 written, 1 failed, 2 FILE exists, 5 rejected, 6 no node is reachable.\n"
@@ -519,7 +527,7 @@ Command AddBackup(Syntax app) {
       "  quorate backup monday.backup\n"
       "  quorate backup --dir /var/backups/quorate --keep 7\n"
       "  quorate backup tuesday.backup --node 2 --json\n"
-      "  quorate backup - | gzip > monday.backup.gz");
+      "  set -o pipefail; quorate backup - | gzip > monday.backup.gz && quorate confirm-backup");
   return {.syntax = backup, .run = [arguments](const Settings& settings, Interrupt& interrupt) {
             // A limit on the size of files is an error then, instead of an end that leaves
             // FILE.tmp.

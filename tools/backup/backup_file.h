@@ -1,6 +1,6 @@
 // tools/backup: `quorate backup` and `quorate snapshot`. Read backup.cc (the commands) first.
 // backup_source.h chooses the member, and read_back.h verifies a stored file.
-// backup_series.h and directory_lock.h implement --dir.
+// backup_series.h and directory_lock.h implement --dir. confirm_backup.cc makes a stream count.
 //
 // The file that a backup is written to (its form: storage/files/backup.h).
 #pragma once

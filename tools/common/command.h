@@ -44,6 +44,7 @@ Command AddExport(Syntax app);               // export.cc
 Command AddStatus(Syntax app);               // status.cc
 Command AddSnapshot(Syntax app);             // backup.cc
 Command AddBackup(Syntax app);
+Command AddConfirmBackup(Syntax app);  // confirm_backup.cc
 Command AddExpectBackups(Syntax app);  // expect_backups.cc
 Command AddFreeze(Syntax app);      // freeze.cc
 Command AddDoctor(Syntax app);      // doctor/doctor.cc

@@ -124,7 +124,7 @@ bool AddBackupsCommand(Json& json, const wire::Command& command) {
     json["command"] = "expect-backups";
     json["max_age_ms"] = update.max_age_us() / 1000;
   } else {
-    json["command"] = "record-backup";
+    json["command"] = update.has_sent_at_us() ? "record-sent-backup" : "record-backup";
     json["backup_index"] = update.index();
   }
   return true;

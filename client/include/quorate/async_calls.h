@@ -259,6 +259,12 @@ class AsyncCalls {
                                 std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
+  auto AsyncRecordSentBackup(const SnapshotTaken& snapshot, const CallOptions& o,
+                             CompletionToken&& token) {
+    return Initiate<WriteReply>(MakeRecordSentBackup(snapshot, o),
+                                std::forward<CompletionToken>(token));
+  }
+  template <typename CompletionToken>
   auto AsyncExpectBackups(std::chrono::seconds max_age, const CallOptions& o,
                           CompletionToken&& token) {
     return Initiate<WriteReply>(MakeExpectBackups(max_age, o),
@@ -434,6 +440,10 @@ class AsyncCalls {
     return AsyncRecordBackup(snapshot, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
+  auto AsyncRecordSentBackup(const SnapshotTaken& snapshot, CompletionToken&& token) {
+    return AsyncRecordSentBackup(snapshot, {}, std::forward<CompletionToken>(token));
+  }
+  template <typename CompletionToken>
   auto AsyncExpectBackups(std::chrono::seconds max_age, CompletionToken&& token) {
     return AsyncExpectBackups(max_age, {}, std::forward<CompletionToken>(token));
   }
@@ -586,6 +596,8 @@ class AsyncCalls {
   static internal::CallPtr MakeRevokeSessions(const SessionSelection& selection,
                                               const CallOptions& o);
   static internal::CallPtr MakeRecordBackup(const SnapshotTaken& snapshot, const CallOptions& o);
+  static internal::CallPtr MakeRecordSentBackup(const SnapshotTaken& snapshot,
+                                                const CallOptions& o);
   static internal::CallPtr MakeExpectBackups(std::chrono::seconds max_age, const CallOptions& o);
   static internal::CallPtr MakeChangeGlobal(const GlobalChange& change, const CallOptions& o);
   static internal::CallPtr MakeStartVerification(const StateRange& range, const CallOptions& o);

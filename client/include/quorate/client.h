@@ -302,6 +302,9 @@ class Client : public AsyncLeaseCalls {
   Result<WriteReply> StartVerification(const StateRange& range = {}, const CallOptions& o = {});
   // Tells the cluster that a complete copy of this snapshot is stored safely. Needs Role::backup.
   Result<WriteReply> RecordBackup(const SnapshotTaken& snapshot, const CallOptions& o = {});
+  // The same for a copy that went to a receiver who may lose it. It does not count as a backup, but
+  // `quorate confirm-backup` can then make it count.
+  Result<WriteReply> RecordSentBackup(const SnapshotTaken& snapshot, const CallOptions& o = {});
   // Makes backups overdue after `max_age`: 1 s to 365 days, or 0 for never. For administrators.
   Result<WriteReply> ExpectBackups(std::chrono::seconds max_age, const CallOptions& o = {});
   // Changes or lists the global prefixes. For administrators.

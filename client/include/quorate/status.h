@@ -68,6 +68,9 @@ struct BackupStatus {
   std::chrono::microseconds age{0};
   std::chrono::microseconds max_age{0};  // 0: backups are not expected
   bool overdue = false;
+  std::optional<UnixTime> sent_at{};  // `current_at` of the last RecordSentBackup(), if any
+  std::uint64_t sent_index = 0;       // and its `index`
+  bool tracks_streams = false;        // the cluster's feature version allows RecordSentBackup()
 };
 
 struct NodeStatus {

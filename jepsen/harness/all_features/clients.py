@@ -337,6 +337,7 @@ class Administrator:
             self.caller.call_once(chance.choice(self.caller.nodes), (wire.SNAPSHOT, messages.header(1000), b""))
             for fields in (
                 {"current_at_us": chance.choice((1, 2**64 - 1))},
+                {"sent_at_us": chance.choice((1, 2**64 - 1))},
                 {"max_age_us": chance.choice((0, 10**12))},
             ):
                 self.caller.write({"kind": "update_backups", "fields": fields})

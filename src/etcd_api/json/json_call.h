@@ -47,7 +47,6 @@ class JsonCall final : public Call, public std::enable_shared_from_this<JsonCall
   void SendPieces(LargeMessage pieces) override;
   void Finish(const Status& status) override;
   bool writable() override;
-  bool has_unsent_messages() override { return queued_bytes_ > 0; }
   bool ended() const override { return ended_; }
 
  private:

@@ -81,8 +81,6 @@ class Call {
   // False while so much is queued that a stream should wait for Listener::OnWritable().
   // It may ask for memory, and so start a probation.
   virtual bool writable() = 0;
-  // True while a queued message has not been passed to the connection completely.
-  virtual bool has_unsent_messages() { return !writable(); }
   // True after Finish() or a cancellation.
   virtual bool ended() const = 0;
 };

@@ -6,7 +6,6 @@
 //   hash.h            the hashes
 //   contents.h        the rows of a snapshot
 //   snapshot_file.h   sorts the rows (base/sorter.h), and writes the file (bolt_writer.h)
-//   backup_ending.h   records a complete snapshot as a backup
 #pragma once
 
 #include "src/etcd_api/rpc/method_table.h"

@@ -7,12 +7,13 @@
 #include <string_view>
 #include <utility>
 
-#include "src/etcd_api/snapshot/backup_ending.h"
+#include "quorate/status.h"
 
 namespace quorate::etcd_api {
 namespace {
 
 constexpr std::chrono::milliseconds kOptionalCatchUpTimeout{1'000};
+constexpr std::chrono::milliseconds kSentBackupTimeout{3'000};
 
 Status NoStoreAccessStatus() {
   return EtcdError(Code::kPermissionDenied, "permission denied",
@@ -123,11 +124,23 @@ class StoreCall final : public Call::Listener, public std::enable_shared_from_th
     return true;
   }
 
-  // `backup_index` is 0 unless the call counts as a backup.
+  // `backup_index` is 0 unless the call can count as a backup.
   void Finish(const Status& status, const std::uint64_t& backup_index) {
     while (status.ok() && SendMessage()) continue;
     if (!status.ok() || backup_index == 0) return exchange_->call->Finish(status);
-    EndAsBackup(exchange_, {.index = backup_index, .current_at = current_at_});
+    if (!exchange_->call->ended()) RecordSentAndFinish(backup_index);
+  }
+
+  // The record precedes the end of the call, so that the client's job can confirm it at once. The
+  // call succeeds even if it cannot be recorded.
+  void RecordSentAndFinish(std::uint64_t index) {
+    auto options = exchange_->options<CallOptions>();
+    options.timeout =
+        std::clamp(exchange_->Timeout() / 2, std::chrono::milliseconds(1), kSentBackupTimeout);
+    const SnapshotTaken snapshot{.index = index, .current_at = current_at_};
+    exchange_->client().AsyncRecordSentBackup(
+        snapshot, options,
+        [exchange = exchange_](const Result<WriteReply>&) { exchange->call->Finish({}); });
   }
 
   void CancelJob() {

@@ -23,7 +23,7 @@ struct StoreTask {
 
 struct StoreMethod {
   JobQueue& queue;
-  // A backup needs a quorum and the backup permission, and is recorded. Other calls need an
+  // A backup needs a quorum and the backup permission, and is recorded as sent. Other calls need an
   // administrator, and a node that cannot catch up promptly uses the data that it has.
   bool is_backup = true;
   std::function<Status(StoreTask&)> work;

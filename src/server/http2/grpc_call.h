@@ -34,7 +34,6 @@ class GrpcCall final : public Http2Stream, public etcd_api::Call {
   void SendPieces(LargeMessage pieces) override;
   void Finish(const etcd_api::Status& status) override;
   bool writable() override;
-  bool has_unsent_messages() override { return queued_bytes() > 0; }
   bool ended() const override { return state_ >= State::kFinished || closed(); }
 
  private:

@@ -377,8 +377,8 @@ Validation<wire::Error> Validate(const wire::ChangeHistory& change) {
 }
 
 Validation<wire::Error> Validate(const wire::UpdateBackups& update) {
-  if (!update.has_max_age_us() && update.current_at_us() == 0) {
-    return Invalid("an update of backups requires current_at_us or max_age_us");
+  if (!update.has_max_age_us() && update.current_at_us() == 0 && update.sent_at_us() == 0) {
+    return Invalid("an update of backups requires current_at_us, sent_at_us or max_age_us");
   }
   const std::uint64_t age = update.max_age_us();
   if (age == 0 || (age >= wire::kMinBackupAgeUs && age <= wire::kMaxBackupAgeUs)) return {};

@@ -141,6 +141,7 @@ Outcome OutcomeOnOlderMembers(const AccessPolicy* access) {
 
 // For the operations outside OperationTraits::kHistoryFeature.
 bool IsKnownToAllMembers(const wire::Command& command, Features features) {
+  if (command.update_backups().has_sent_at_us()) return features.Has(feature::kSentBackups);
   if (command.has_update_backups()) return features.Has(feature::kBackupRecords);
   return features.Has(feature::kGlobalPrefixes) ||
          !(command.has_change_global() || command.has_update_notices());

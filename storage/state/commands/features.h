@@ -43,8 +43,9 @@ inline constexpr std::uint32_t kRecordDigests = 24;  // RangeCompare.digest
 // Values that a transaction deletes without returning them do not count as visited bytes, and
 // max_deleted_bytes also limits the size of the keys.
 inline constexpr std::uint32_t kLargeDeletes = 24;
-inline constexpr std::uint32_t kWriteRuns = 24;   // Command.in_run
-inline constexpr std::uint32_t kRowBackups = 24;  // backups hold rows instead of RocksDB's files
+inline constexpr std::uint32_t kWriteRuns = 24;    // Command.in_run
+inline constexpr std::uint32_t kSentBackups = 24;  // UpdateBackups.sent_at_us
+inline constexpr std::uint32_t kRowBackups = 24;   // backups hold rows instead of RocksDB's files
 }  // namespace feature
 
 // The features that every member supports, according to the last applied configuration. All nodes

@@ -36,6 +36,7 @@ constexpr std::uint32_t kCommitKeyVersion = 23;
 constexpr std::uint32_t kDigestsVersion = 24;
 constexpr std::uint32_t kLargeDeletesVersion = 24;
 constexpr std::uint32_t kWriteRunsVersion = 24;
+constexpr std::uint32_t kSentBackupsVersion = 24;
 constexpr std::size_t kTokenBytes = 16;
 
 void Reject(Applied& answer, Outcome outcome, std::uint64_t have = 0) {
@@ -383,18 +384,23 @@ void StateModel::ExecuteGlobal(const wire::Command& command, Applied& answer) {
 }
 
 void StateModel::UpdateBackups(const wire::Command& command, Applied& answer) {
-  if (feature_version_ < kBackupRecordsVersion) {
+  const wire::UpdateBackups& update = command.update_backups();
+  if (feature_version_ < (update.has_sent_at_us() ? kSentBackupsVersion : kBackupRecordsVersion)) {
     return Reject(answer, access_.enforced ? Outcome::kDenied : Outcome::kRejected);
   }
   if (!access_.Permits(command)) return Reject(answer, Outcome::kDenied);
-  const wire::UpdateBackups& update = command.update_backups();
   const std::uint64_t now = update.now_us();
-  const std::uint64_t time = update.current_at_us();
+  const std::uint64_t time = update.has_sent_at_us() ? update.sent_at_us() : update.current_at_us();
   if (time == 0 && !update.has_max_age_us()) return Reject(answer, Outcome::kRejected);
   const bool was_expected = backups_.max_age_us != 0;
   backups_.expected_since_us = was_expected ? std::min(backups_.expected_since_us, now) : now;
   if (time == 0) {
     backups_.max_age_us = update.max_age_us();
+    return;
+  }
+  if (update.has_sent_at_us()) {
+    backups_.sent_at_us = std::min(time, now);
+    backups_.sent_index = now != 0 ? update.index() : 0;
     return;
   }
   if (time < backups_.current_at_us && backups_.current_at_us <= now) return;
