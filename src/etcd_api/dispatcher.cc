@@ -73,6 +73,7 @@ Dispatcher::Dispatcher(const Node& node, std::size_t max_clients, CallCounters& 
       has_users_(std::move(has_users)),
       pool_limits_{.pools = node.pools,
                    .port = memory::Port::kEtcd,
+                   .log_failed_login = node.log_failed_login,
                    .shared = node.shared,
                    .max_clients = max_clients},
       clients_(std::make_shared<gateway::ClientPool>(node.loop, PoolOptions(node.client_options),
@@ -182,7 +183,14 @@ void Dispatcher::StartMethod(const Pending& pending, const Callers::Identity& id
   if (invalid_token && method->name.ends_with("/Watch")) {
     return call->SetListener(RefuseWatches(exchange, identity.error()));
   }
-  if (!identity) return call->Finish(identity.error());
+  if (!identity) {
+    // The credentials are malformed or lack TLS. Clients renew an invalid token routinely.
+    const Status& status = identity.error();
+    if (status.code == Code::kInvalidArgument) {
+      clients_->LogFailedLogin(call->request().remote_address, status.reason());
+    }
+    return call->Finish(status);
+  }
   // The nodes would deny the call too, but etcd's error for that does not show the reason.
   const bool needs_user = method->needs != Needs::kNothing && !IgnoresToken(method->name);
   if (needs_user && AwaitsAccessControl(*identity)) return call->Finish(AccessControlOffStatus());

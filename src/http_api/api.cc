@@ -132,7 +132,12 @@ void HttpApi::Handle(const HttpRequest& request, HttpReplyCallback respond) {
   };
   if (auto valid = ValidateCaller(request); !valid) return reject(std::move(valid.error()));
   auto credentials = IdentifyCaller(request);
-  if (!credentials) return reject(gateway::MalformedCredentialsReply(request));
+  if (!credentials) {
+    clients_->LogFailedLogin(request.remote_address, request.secure
+                                                         ? "the Authorization header is malformed"
+                                                         : "the Authorization header requires TLS");
+    return reject(gateway::MalformedCredentialsReply(request));
+  }
   if (supports_users_ && !request.secure) respond = gateway::WithoutChallenge(std::move(respond));
   const std::shared_ptr<gateway::UserClient> user_client =
       clients_->Get(*credentials, request.remote_address);

@@ -4,6 +4,7 @@
 #include <memory>
 #include <utility>
 
+#include "client/common/validation.h"
 #include "client/proto/limits.h"
 #include "client/types/sign_in.h"
 #include "src/etcd_api/auth/token_authority.h"
@@ -35,14 +36,23 @@ void ReplyWithToken(TokenAuthority& tokens, const Exchange& exchange, const Acce
   exchange.Reply(response);
 }
 
+Validation<Status> ValidateLogin(const HttpRequest& request,
+                                 const gateway::Credentials& credentials) {
+  if (!request.secure) return tl::make_unexpected(PlaintextCredentialsStatus());
+  // Without a password, the pool would trust the name.
+  if (credentials.secret.empty() || !internal::IsWellFormed(credentials.user, credentials.secret)) {
+    return tl::make_unexpected(WrongPasswordStatus("no user can have this name and password"));
+  }
+  return {};
+}
+
 // The node checks the password in its handshake, so the lockout of wrong guesses applies.
 void CheckPassword(TokenAuthority& tokens, gateway::ClientPool& clients,
                    const ExchangePtr& exchange, const gateway::Credentials& credentials) {
   const HttpRequest& request = exchange->call->request();
-  if (!request.secure) return exchange->Fail(PlaintextCredentialsStatus());
-  // Without a password, the pool would trust the name.
-  if (credentials.secret.empty() || !internal::IsWellFormed(credentials.user, credentials.secret)) {
-    return exchange->Fail(WrongPasswordStatus("no user can have this name and password"));
+  if (const auto valid = ValidateLogin(request, credentials); !valid) {
+    clients.LogFailedLogin(request.remote_address, valid.error().reason());
+    return exchange->Fail(valid.error());
   }
   const auto user = clients.Get(credentials, request.remote_address);
   if (user == nullptr) return exchange->Fail(TooManyPasswordsStatus());

@@ -16,6 +16,7 @@
 #include "src/etcd_api/rpc/reported_state.h"
 #include "src/etcd_api/rpc/version.h"
 #include "src/gateway/message/call_inbox.h"
+#include "src/gateway/message/login_log.h"
 #include "src/gateway/message/shared_objects.h"
 #include "src/gateway/reads/node_reader.h"
 #include "src/memory/pool.h"
@@ -68,6 +69,7 @@ struct Node {
   std::shared_ptr<const KeySet> global_keys{};
   gateway::CallInbox* call_inbox = nullptr;
   gateway::NodeReaders* readers = nullptr;
+  gateway::LoginLog log_failed_login{};
   // The same for all threads of the port.
   std::shared_ptr<gateway::SharedObjects> shared = std::make_shared<gateway::SharedObjects>();
   mutable ReportedState reported{*shared};

@@ -42,6 +42,7 @@ struct Status {
   bool no_leader = false;
 
   bool ok() const { return code == Code::kOk; }
+  const std::string& reason() const { return detail.empty() ? message : detail; }
 };
 
 // An error that etcd defines. The message is "etcdserver: " followed by `text`.

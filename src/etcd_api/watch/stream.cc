@@ -161,6 +161,9 @@ void Stream::OnState(const Result<ClusterState>& state) {
   } else if (state.error().code == ErrorCode::kDenied) {
     const bool token = ToStatus(state.error()).code == Code::kUnauthenticated;
     denial_ = token ? kInvalidTokenReason : kDeniedReason;
+    if (const auto& user = exchange_->user; user != nullptr && user->on_denied) {
+      user->on_denied(exchange_->call->request().remote_address);
+    }
   } else {
     failure_ = state.error();
   }

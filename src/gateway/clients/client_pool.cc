@@ -123,7 +123,11 @@ std::shared_ptr<UserClient> ClientPool::Verify(const Credentials& credentials,
       [weak = weak_from_this(), credentials, from, entry = attempt](const Result<Access>& access) {
         const auto self = weak.lock();
         if (self == nullptr) return;
-        if (access) self->OnVerified(credentials, from, *entry->second);
+        if (access) {
+          self->OnVerified(credentials, from, *entry->second);
+        } else if (access.error().code == ErrorCode::kDenied) {
+          self->LogFailedLogin(from, access.error().detail);
+        }
         self->logins_->EndCheck(entry->first.first, from, access.has_value());
         self->verifying_.erase(entry);
       });
@@ -150,8 +154,12 @@ void ClientPool::EvictUnlessAuthenticated(const Credentials& credentials,
         const auto self = pool.lock();
         if (self == nullptr || access || access.error().code != ErrorCode::kDenied) return;
         self->Evict(credentials, checked.lock().get());
-        if (from) self->GetWithPassword(credentials, *from);
+        if (from) self->LogFailedLogin(*from, access.error().detail);
       });
+}
+
+void ClientPool::LogFailedLogin(const Address& from, std::string_view reason) const {
+  if (load_.log_failed_login) load_.log_failed_login(from, reason);
 }
 
 void ClientPool::Evict(const Credentials& credentials, const UserClient* client) {

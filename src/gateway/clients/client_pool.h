@@ -12,6 +12,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "quorate/client.h"
@@ -27,7 +28,7 @@ namespace quorate::gateway {
 // on the thread that runs `loop`.
 //
 // An unverified password gets a temporary client that is named after the caller's address, so the
-// nodes log and count a wrong guess for that address. Once verified, the password gets one client
+// nodes count a wrong guess against that address. Once verified, the password gets one client
 // for all addresses.
 //
 // Each thread of a port has its own pool. They share their limits, and what they know of passwords.
@@ -44,10 +45,12 @@ class ClientPool : public std::enable_shared_from_this<ClientPool> {
                                   const boost::asio::ip::address& from);
   // True if the credentials need no password, or if the nodes have accepted it from this address.
   bool IsVerified(const Credentials& credentials, const boost::asio::ip::address& from) const;
-  // Called after a denied request. Evicts the client if its password is no longer valid. The
-  // nodes then check it for the address `from`, so that they log and count it as that caller's.
+  // Called after a denied request. If the client's password is no longer valid, it evicts the
+  // client, and logs a failed login of the caller at `from`.
   void EvictUnlessAuthenticated(const Credentials& credentials,
                                 const std::optional<boost::asio::ip::address>& from);
+  // The pool does this itself for the passwords that the nodes reject.
+  void LogFailedLogin(const boost::asio::ip::address& from, std::string_view reason) const;
   // Does nothing if another client has replaced this one.
   void Evict(const Credentials& credentials, const UserClient* client);
 

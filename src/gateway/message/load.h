@@ -8,6 +8,7 @@
 #include <memory>
 
 #include "src/gateway/message/call_inbox.h"
+#include "src/gateway/message/login_log.h"
 #include "src/gateway/message/port_count.h"
 #include "src/gateway/message/shared_objects.h"
 #include "src/memory/account.h"
@@ -38,6 +39,7 @@ struct HttpLoad {
   memory::Port port = memory::Port::kHttp;
   gateway::CallInbox* call_inbox = nullptr;
   gateway::NodeReaders* readers = nullptr;
+  gateway::LoginLog log_failed_login{};
   std::shared_ptr<gateway::SharedObjects> shared = std::make_shared<gateway::SharedObjects>();
   std::size_t max_streams = 0;
   std::size_t stream_limit = 0;  // `max_streams`, or fewer if the memory is too small for them

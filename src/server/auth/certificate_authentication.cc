@@ -1,7 +1,5 @@
 #include "src/server/auth/certificate_authentication.h"
 
-#include <boost/asio/ip/address.hpp>
-
 #include "src/server/net/connection.h"
 #include "src/server/net/own_socket.h"
 #include "src/server/net/transport_security.h"
@@ -39,14 +37,6 @@ bool IsPortOfMember(const Client& client) {
   const tls::Stream& stream = client.connection->stream();
   if (stream.secure()) return TransportSecurity::UserOf(stream) == storage::AccessPolicy::kPeerUser;
   return client.memory->is_gateway() || IsOwnConnection(stream);
-}
-
-std::string CallerAddressOf(const Client& client) {
-  if (!client.via_member || !client.is_gateway) return "";
-  const std::string last_word = client.name.substr(client.name.rfind(' ') + 1);
-  boost::system::error_code not_an_address;
-  boost::asio::ip::make_address(last_word, not_an_address);
-  return not_an_address ? "" : last_word;
 }
 
 }  // namespace quorate::server

@@ -27,8 +27,4 @@ Validation<wire::Error> AuthenticateViaMember(Client& client, const std::string&
 // that. Without TLS, it must have come through the peer port, or from this process.
 bool IsPortOfMember(const Client& client);
 
-// The address of the caller whose password a member's port is checking, which ends the name of
-// that client (src/gateway/clients/client_pool.h). Empty for any other client.
-std::string CallerAddressOf(const Client& client);
-
 }  // namespace quorate::server

@@ -21,6 +21,7 @@ namespace {
 constexpr std::chrono::milliseconds kHttpStopTimeout{500};
 constexpr std::chrono::seconds kHttpSweepInterval{1};
 constexpr int kLoggedRejectionsPerSecond = 10;  // of the whole port
+constexpr int kLoggedLoginsPerSecond = 10;      // of each thread
 
 }  // namespace
 
@@ -32,7 +33,12 @@ HttpThread::HttpThread(std::size_t number, const HttpPortSettings& settings, Con
       log_(log),
       rejection_log_limit_(
           std::max(1, kLoggedRejectionsPerSecond / static_cast<int>(settings.threads))),
-      load_(std::move(load)) {}
+      login_log_limit_(kLoggedLoginsPerSecond),
+      load_(std::move(load)) {
+  load_.log_failed_login = [this](const boost::asio::ip::address& from, std::string_view reason) {
+    LogFailedLogin(from, reason);
+  };
+}
 
 void HttpThread::Start() {
   Sweep();
@@ -235,6 +241,13 @@ void HttpThread::LogRejection(const HttpRequest& request, const std::string& rea
   log_.Warn("HTTP connection rejected", {{"remote", request.remote_address.to_string()},
                                          {"reason", reason},
                                          {"left_out", suppressed}});
+}
+
+void HttpThread::LogFailedLogin(const boost::asio::ip::address& from, std::string_view reason) {
+  std::uint64_t suppressed = 0;
+  if (!login_log_limit_.Allow(BootTime(), suppressed)) return;
+  log_.Warn("authentication failed",
+            {{"remote", from.to_string()}, {"reason", reason}, {"left_out", suppressed}});
 }
 
 }  // namespace quorate::server

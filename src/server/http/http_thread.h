@@ -9,6 +9,7 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <thread>
 
 #include "client/common/validation.h"
@@ -94,13 +95,15 @@ class HttpThread final : private HttpConnection::Owner {
   tl::unexpected<HttpReply> RejectOverLimit(const HttpConnection& connection, HttpLoad::Limit limit,
                                             const std::string& reason);
   void LogRejection(const HttpRequest& request, const std::string& reason);
+  void LogFailedLogin(const boost::asio::ip::address& from, std::string_view reason);
 
   const std::size_t number_;
   const HttpPortSettings& settings_;
   ConnectionTable& table_;
   const Logger& log_;
   LogLimit rejection_log_limit_;
-  HttpLoad load_;  // outlives the handlers in `io_`, which count in it
+  LogLimit login_log_limit_;  // apart, so that an overload hides no login
+  HttpLoad load_;             // outlives the handlers in `io_`, which count in it
   boost::asio::io_context io_{1};
   boost::asio::steady_timer sweep_timer_{io_};
   HandshakeQueue handshakes_{io_};

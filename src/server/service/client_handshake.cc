@@ -1,8 +1,6 @@
 #include "src/server/service/client_handshake.h"
 
 #include <optional>
-#include <string>
-#include <string_view>
 #include <utility>
 
 #include "client/proto/receipt.h"
@@ -29,16 +27,10 @@ bool NeedsAccessControl(const tls::Stream& stream, const wire::HelloRequest& hel
           !hello.token_key().empty());
 }
 
-// The connection of a member's port comes from that member, and says nothing about the caller.
-void LogRejectedHello(const Client& client, const std::string& reason, ConnectionLog& warnings) {
-  constexpr std::string_view kMessage = "client handshake rejected";
-  if (const std::string caller = CallerAddressOf(client); !caller.empty()) {
-    warnings.Warn(kMessage, {.client = client.name}, {{"remote", caller}, {"reason", reason}});
-  } else if (client.via_member && client.is_gateway) {
-    warnings.Warn(kMessage, {.client = client.name}, {{"reason", reason}});
-  } else {
-    warnings.Warn(kMessage, {.remote = client.connection.get()}, {{"reason", reason}});
-  }
+// This connection comes from a member. Only its HTTP or etcd port knows the caller's address.
+bool IsLoggedByPort(const Client& client, const wire::Error& error) {
+  return client.via_member && client.is_gateway &&
+         error.cause() == wire::CAUSE_AUTHENTICATION_FAILED;
 }
 
 }  // namespace
@@ -76,9 +68,10 @@ void ClientHandshake::Finish(ClientConnection& client, wire::HelloReply reply,
     if (!admitted) *reply.mutable_error() = std::move(admitted.error());
   }
   const bool rejected = reply.has_error();
-  if (rejected) {
-    deps_.metrics.CountRejection(reply.error());
-    LogRejectedHello(client, reply.error().message(), deps_.warnings);
+  if (rejected) deps_.metrics.CountRejection(reply.error());
+  if (rejected && !IsLoggedByPort(client, reply.error())) {
+    deps_.warnings.Warn("client handshake rejected", {.remote = client.connection.get()},
+                        {{"reason", reply.error().message()}});
   }
   // The members may have changed while the password was checked.
   if (!rejected) deps_.hello.DescribeMembers(reply);

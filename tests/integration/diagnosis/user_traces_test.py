@@ -121,12 +121,18 @@ class Passwords(UserTest):
         for number, call in enumerate(self.calls):
             password = self.new_password()
             self.assertNotEqual(self.status(call, "wrong", f"127.0.0.1{number}"), 200)
-            self.cluster[1].wait_logged(f"remote=127.0.0.1{number} .*authentication failed")
+            self.cluster[1].wait_logged(f"authentication failed remote=127.0.0.1{number} .*{SHOP}")
             for _ in range(2):  # The port remembers the password.
                 self.assertEqual(self.status(call, password, f"127.0.0.2{number}"), 200)
             self.new_password()
             self.assertNotEqual(self.status(call, password, f"127.0.0.2{number}"), 200)
-            self.cluster[1].wait_logged(f"remote=127.0.0.2{number} .*authentication failed")
+            self.cluster[1].wait_logged(f"authentication failed remote=127.0.0.2{number} ")
+
+    def test_a_login_that_needs_no_check_is_logged_too(self):
+        login = (self.cluster[1].etcd_port, "POST", "/v3/auth/authenticate", json.dumps({"name": SHOP}))
+        for number, call in enumerate((*self.calls, login)):
+            self.assertNotEqual(self.status(call, "", f"127.0.0.3{number}"), 200)
+            self.cluster[1].wait_logged(f"authentication failed remote=127.0.0.3{number} ")
 
     def test_the_first_call_with_a_password_names_its_user(self):
         for number, call in enumerate(self.calls):
