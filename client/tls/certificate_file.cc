@@ -147,7 +147,10 @@ void CertificateFile::AddListsOf(const CertificateFile& other) {
 
 bool CertificateFile::HasDamagedCertificate() const {
   return std::ranges::any_of(unusable, [](const UnusablePart& part) {
-    return part.bytes.find("CERTIFICATE-----") != std::string::npos;
+    // A block that is commented out or indented has been withdrawn on purpose.
+    constexpr std::string_view kAfterLineEnd = "\n-----BEGIN CERTIFICATE-----";
+    return part.bytes.starts_with(kAfterLineEnd.substr(1)) ||
+           part.bytes.find(kAfterLineEnd) != std::string::npos;
   });
 }
 

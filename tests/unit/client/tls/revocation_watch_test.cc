@@ -180,6 +180,14 @@ TEST_F(TwoAuthorities, ADamagedPartWithdrawsNothing) {
   EXPECT_EQ(OtherVerdict(), revoked_);
 }
 
+TEST_F(TwoAuthorities, ACommentedOutCertificateKeepsNoAuthority) {
+  WriteCaFile({&own_}, "#-----BEGIN CERTIFICATE-----\nMI" + std::string(62, 'A') +
+                           "\n#-----END CERTIFICATE-----\n");
+  ASSERT_TRUE(credentials_->Reload().value());
+  EXPECT_EQ(credentials_->Get()->authority().unusable.size(), 1U);
+  EXPECT_EQ(OtherVerdict(), untrusted_);
+}
+
 TEST_F(TwoAuthorities, ANodesOwnClientsFollowItsReloads) {
   LendCredentials(node_, credentials_);
   const internal::TlsDialer dialer(Tls{.authority = node_.ca,
