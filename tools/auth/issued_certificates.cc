@@ -2,11 +2,12 @@
 
 #include <openssl/bn.h>
 
+#include <array>
 #include <cerrno>
 #include <cstddef>
-#include <cstdio>
 #include <fstream>
 #include <memory>
+#include <sstream>
 
 #include "src/format/escape.h"
 #include "tools/auth/pem_files.h"
@@ -30,17 +31,34 @@ bool IsHexadecimalSerial(const std::string& text) {
   return length > 0 && static_cast<std::size_t>(length) == text.size();
 }
 
+// Empty if the file is missing.
+Parsed<std::string> ReadRecordText(const std::string& path) {
+  std::ifstream in(path);
+  std::string text;
+  if (!in && errno == ENOENT) return text;
+  std::array<char, 4096> chunk{};
+  while (in) {
+    in.read(chunk.data(), static_cast<std::streamsize>(chunk.size()));
+    text.append(chunk.data(), static_cast<std::size_t>(in.gcount()));
+  }
+  if (!in.eof()) return tl::make_unexpected(DescribeErrno(path));
+  return text;
+}
+
 }  // namespace
 
 std::string CertificateNameOf(const tls::Identity& role) {
   return role.member != 0 ? "member" + std::to_string(role.member) : role.client;
 }
 
+IssuedCertificates::IssuedCertificates(const std::string& directory)
+    : path_(directory + "/authority.issued") {}
+
 Parsed<IssuedCertificates> IssuedCertificates::Read(const std::string& directory) {
-  IssuedCertificates record;
-  record.path_ = directory + "/authority.issued";
-  std::ifstream in(record.path_);
-  if (!in && errno == ENOENT) return record;
+  IssuedCertificates record(directory);
+  const auto text = ReadRecordText(record.path_);
+  if (!text) return tl::make_unexpected(text.error());
+  std::istringstream in(*text);
   std::string line;
   for (std::size_t number = 1; std::getline(in, line); ++number) {
     if (line.ends_with('\r')) line.pop_back();  // Git may have changed the line ends
@@ -53,7 +71,6 @@ Parsed<IssuedCertificates> IssuedCertificates::Read(const std::string& directory
     }
     record.serials_[Unescape(line.substr(space + 1))].insert(serial);
   }
-  if (!in.eof()) return tl::make_unexpected(DescribeErrno(record.path_));
   return record;
 }
 
@@ -65,7 +82,8 @@ void IssuedCertificates::Add(const std::string& name, const X509& certificate) {
 }
 
 void IssuedCertificates::AddSerial(const std::string& name, const std::string& serial) {
-  if (serials_[name].insert(serial).second) has_changed_ = true;
+  if (!serials_[name].insert(serial).second) return;
+  added_lines_.append(serial).append(" ").append(Escape(name)).append("\n");
 }
 
 bool IssuedCertificates::Contains(const std::string& name, const X509& certificate) const {
@@ -79,15 +97,11 @@ std::set<std::string> IssuedCertificates::SerialsOf(const std::string& name) con
 }
 
 std::string IssuedCertificates::Save() const {
-  if (!has_changed_) return "";
-  std::string text;
-  for (const auto& [name, serials] : serials_) {
-    const std::string escaped = Escape(name);
-    for (const std::string& serial : serials) {
-      text.append(serial).append(" ").append(escaped).append("\n");
-    }
-  }
-  return WritePrivateFile(path_, text);
+  if (added_lines_.empty()) return "";
+  auto text = ReadRecordText(path_);
+  if (!text) return text.error();
+  if (!text->empty() && !text->ends_with('\n')) text->push_back('\n');
+  return WritePrivateFile(path_, text->append(added_lines_));
 }
 
 }  // namespace quorate::tools

@@ -17,9 +17,11 @@ namespace quorate::tools {
 // The name of the files of a member or client.
 std::string CertificateNameOf(const tls::Identity& role);
 
-// The caller holds the AuthorityLock from Read() to Save(). Errors are messages that name the file.
+// The caller holds the AuthorityLock until Save(). Errors are messages that name the file.
 class IssuedCertificates {
  public:
+  // Knows none of the earlier entries, which is enough to add some.
+  explicit IssuedCertificates(const std::string& directory);
   // A missing file is an empty record.
   static Parsed<IssuedCertificates> Read(const std::string& directory);
 
@@ -28,7 +30,8 @@ class IssuedCertificates {
   bool Contains(const std::string& name, const X509& certificate) const;
   // In hexadecimal.
   std::set<std::string> SerialsOf(const std::string& name) const;
-  // Writes nothing if nothing was added. Returns an error message, or an empty string on success.
+  // Appends the added entries atomically. Call it only once. Returns an error message, or an empty
+  // string on success.
   std::string Save() const;
 
  private:
@@ -36,7 +39,7 @@ class IssuedCertificates {
 
   std::string path_;
   std::map<std::string, std::set<std::string>> serials_;  // by name
-  bool has_changed_ = false;
+  std::string added_lines_;
 };
 
 }  // namespace quorate::tools

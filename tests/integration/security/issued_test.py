@@ -73,6 +73,16 @@ class IssuedCertificates(unittest.TestCase):
         self.certs("revoke", self.folder, "shop")
         self.assertEqual(self.revoked(), {serial})
 
+    def test_an_edited_record_keeps_its_entries(self) -> None:
+        serials = {self.issue("shop")}
+        self.delete("shop")
+        record = self.folder / "authority.issued"
+        record.write_bytes(b"\r\n" + record.read_bytes().rstrip())
+        serials.add(self.issue("shop"))
+        self.delete("shop")
+        self.certs("revoke", self.folder, "shop")
+        self.assertEqual(self.revoked(), serials)
+
     def test_a_damaged_record_is_an_error(self) -> None:
         self.issue("shop")
         (self.folder / "authority.issued").write_text("not a record\n")
