@@ -11,10 +11,12 @@
 #include <csignal>
 #include <cstdlib>
 #include <ctime>
+#include <optional>
 #include <tuple>
 
 #include "tools/common/fatal_signals.h"
 #include "tools/kv/descendants.h"
+#include "tools/kv/kill_switch.h"
 #include "tools/kv/poll_command.h"
 
 namespace quorate::tools {
@@ -29,14 +31,11 @@ bool HasControllingTerminal() {
   return terminal >= 0;
 }
 
-// Runs `exec` once the supervisor has closed `gate`.
-[[noreturn]] void BecomeCommand(pid_t supervisor, const std::array<int, 2>& gate,
-                                const std::function<void()>& exec) {
-  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+// Runs `exec` once the supervisor has written to `gate`, and not if it dies first.
+[[noreturn]] void BecomeCommand(const std::array<int, 2>& gate, const std::function<void()>& exec) {
   ::close(gate[1]);
   char byte = 0;
-  std::ignore = ::read(gate[0], &byte, 1);
-  if (::getppid() == supervisor) exec();
+  if (::read(gate[0], &byte, 1) == 1) exec();
   ::_exit(127);
 }
 
@@ -50,14 +49,17 @@ class CommandSupervisor {
   bool Start(const std::function<void()>& exec) {
     std::array<int, 2> gate{};
     if (::pipe2(gate.data(), O_CLOEXEC) != 0) return false;
-    const pid_t supervisor = ::getpid();
     command_ = ::fork();
     if (command_ < 0) return false;
-    if (command_ == 0) BecomeCommand(supervisor, gate, exec);
+    if (command_ == 0) BecomeCommand(gate, exec);
     SeparateProcessGroups();
+    // The other descriptors would keep the owner's connections open after it has closed them.
+    reports_ = ::dup2(reports_, STDIN_FILENO);
+    const int gate_end = ::dup2(gate[1], STDOUT_FILENO);
+    ::closefrom(STDOUT_FILENO + 1);
+    kill_switch_.emplace(command_);
     SendReport(command_);
-    ::close(gate[1]);
-    CloseOtherDescriptors();
+    std::ignore = ::write(gate_end, "x", 1);
     return true;
   }
 
@@ -82,12 +84,6 @@ class CommandSupervisor {
     ::setsid();
   }
 
-  // These copies would keep the owner's connections open after it has closed them.
-  void CloseOtherDescriptors() {
-    reports_ = ::dup2(reports_, STDIN_FILENO);
-    ::closefrom(STDIN_FILENO + 1);
-  }
-
   void SendReport(int number) const { std::ignore = ::write(reports_, &number, sizeof number); }
 
   bool OwnerIsGone() const {
@@ -98,8 +94,8 @@ class CommandSupervisor {
   // A command may stop `quorate` with `kill $PPID`.
   void ForwardSignals() const {
     const timespec no_wait{};
-    for (int number = 0; (number = ::sigtimedwait(&forwarded_, nullptr, &no_wait)) > 0;) {
-      if (::getppid() == owner_) ::kill(owner_, number);
+    for (siginfo_t info{}; ::sigtimedwait(&forwarded_, &info, &no_wait) > 0;) {
+      if (::getppid() == owner_ && !ReportsFailedWrite(info)) ::kill(owner_, info.si_signo);
     }
   }
 
@@ -112,6 +108,7 @@ class CommandSupervisor {
       if (pid <= 0) return pid < 0;
       if (pid != command_) continue;
       command_ = 0;
+      kill_switch_.reset();  // The owner may now end this process to spare the descendants.
       SendReport(status);
     }
   }
@@ -129,6 +126,7 @@ class CommandSupervisor {
   int reports_;
   sigset_t forwarded_{};
   Descendants descendants_;
+  std::optional<KillSwitch> kill_switch_;
   pid_t command_ = 0;  // 0 once it is reaped, because its ID may then be reused
 };
 

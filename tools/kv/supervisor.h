@@ -15,7 +15,8 @@ inline constexpr const char* kSupervisorName = "q-supervisor";
 //
 // `reports` is the write end of a pipe. It receives two ints: the command's process ID, and later
 // its wait status. Once the read end is closed, the supervisor kills every descendant that it may
-// signal. It exits when none is left. If it is killed itself, only the command dies with it.
+// signal. It exits when none is left. If it is killed itself while the command runs, the
+// command and its process group die with it.
 [[noreturn]] void RunSupervisor(pid_t owner, int reports,
                                 const std::function<void()>& exec) noexcept;
 

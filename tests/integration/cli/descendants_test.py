@@ -219,14 +219,18 @@ class Descendants(ClusterTest):
         wait_until(lambda: status_of(job.holder(), "State") == "T", PATIENCE, "the holder was not suspended")
         self.assert_all_die(job, os.kill)
 
-    def test_the_command_dies_with_both_the_holder_and_the_supervisor(self):
-        job = self.hold()
-        supervisor = job.supervisor()
-        os.kill(supervisor, signal.SIGSTOP)  # It must not react before it is killed too.
-        job.process.kill()
-        job.process.wait(PATIENCE)
-        os.kill(supervisor, signal.SIGKILL)
-        self.await_end(job.pid("shell"))
+    def test_the_command_and_its_group_die_with_both_the_holder_and_the_supervisor(self):
+        # The kernel clears the parent-death signal like this when a command changes its user.
+        command = ["setpriv", "--pdeathsig", "clear", "sh", "-c", SCRIPT]
+        for terminal, victims in ((False, ("shell", "background", "foreground")), (True, ("shell",))):
+            with self.subTest(terminal=terminal):
+                job = Job(self, ["lock", next(self.keys), "--", *command], terminal=terminal, prefix=AS_JOB)
+                job.running()
+                holder, supervisor = job.holder(), job.supervisor()
+                os.kill(supervisor, signal.SIGSTOP)  # It must not react before it is killed too.
+                os.kill(holder, signal.SIGKILL)
+                os.kill(supervisor, signal.SIGKILL)
+                self.await_end(*map(job.pid, victims))
 
     def test_the_workers_of_a_killed_supervisor_are_stopped(self):
         job = self.hold()
@@ -240,7 +244,7 @@ class Descendants(ClusterTest):
 
     def test_the_supervisor_keeps_no_connection_open(self):
         descriptors = Path(f"/proc/{self.hold().supervisor()}/fd")
-        wait_until(lambda: len(os.listdir(descriptors)) == 1, PATIENCE, "it has more than its pipe")
+        self.assertEqual({os.readlink(link).partition(":")[0] for link in descriptors.iterdir()}, {"pipe"})
 
     def test_without_a_terminal_signals_to_the_callers_group_miss_the_command(self):
         job = self.hold()
