@@ -26,7 +26,7 @@ quorate_library(quorate_tools
   kv/change_command.cc kv/child.cc kv/deferred_suspension.cc kv/delete_range.cc kv/explain.cc kv/get.cc kv/lock.cc kv/scan.cc
   kv/transaction_text.cc kv/txn.cc kv/watch.cc
   kv/descendants.cc kv/elect.cc kv/history.cc kv/lease.cc kv/lock_holder.cc kv/range_text.cc
-  kv/kill_switch.cc kv/supervised_command.cc kv/supervisor.cc
+  kv/kill_switch.cc kv/process_title.cc kv/supervised_command.cc kv/supervisor.cc
   kv/delete_batch.cc kv/delete_output.cc kv/lock_deadline.cc kv/writes.cc
   trace/clock_offsets.cc trace/log_file.cc trace/log_index.cc trace/log_line.cc trace/run_starts.cc
   trace/logs.cc trace/merged_logs.cc trace/trace.cc
@@ -37,7 +37,7 @@ target_link_libraries(quorate_tools PUBLIC quorate_flags quorate_client quorate_
 quorate_split_rare_code(quorate_tools auth/ backup/ cluster/ completion doctor/ export/salvage foreign_usage trace/ verify/
                         "common/(certificate_warning|cluster_id|credential_files|list_states|node|plaintext_sign_in|read_arguments|settings)"
                         "kv/(change_command|child|deferred|delete_|descendants|elect|explain|get|history|lease|lock|range_text)"
-                        "kv/(kill_switch|supervis|transaction_text|txn|writes)" import/report)
+                        "kv/(kill_switch|process_title|supervis|transaction_text|txn|writes)" import/report)
 
 # `quorate test`.
 quorate_library(quorate_app_test

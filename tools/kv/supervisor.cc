@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <poll.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -18,6 +17,7 @@
 #include "tools/kv/descendants.h"
 #include "tools/kv/kill_switch.h"
 #include "tools/kv/poll_command.h"
+#include "tools/kv/process_title.h"
 
 namespace quorate::tools {
 namespace {
@@ -133,7 +133,7 @@ class CommandSupervisor {
 }  // namespace
 
 void RunSupervisor(pid_t owner, int reports, const std::function<void()>& exec) noexcept {
-  ::prctl(PR_SET_NAME, kSupervisorName);
+  SetProcessTitle(kSupervisorName);
   CommandSupervisor supervisor(owner, reports);
   if (!supervisor.Start(exec)) ::_exit(EXIT_FAILURE);
   supervisor.Supervise();

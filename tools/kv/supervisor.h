@@ -7,7 +7,7 @@
 
 namespace quorate::tools {
 
-// It does not contain "quorate", so that `pkill -KILL quorate` leaves the supervisor running.
+// It does not contain "quorate", so that `pkill -KILL -f quorate` leaves the supervisor running.
 inline constexpr const char* kSupervisorName = "q-supervisor";
 
 // Call this in a new child of `owner`, with all signals blocked. It allocates memory, which glibc

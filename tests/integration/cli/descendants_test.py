@@ -242,6 +242,11 @@ class Descendants(ClusterTest):
         os.kill(job.supervisor(), signal.SIGTERM)
         self.assert_holds_until_finished(job)
 
+    def test_a_search_for_the_holder_by_name_or_arguments_misses_the_supervisor(self):
+        supervisor = self.hold().supervisor()
+        self.assertEqual(status_of(supervisor, "Name"), "q-supervisor")
+        self.assertEqual(Path(f"/proc/{supervisor}/cmdline").read_bytes().rstrip(b"\0"), b"q-supervisor")
+
     def test_the_supervisor_keeps_no_connection_open(self):
         descriptors = Path(f"/proc/{self.hold().supervisor()}/fd")
         self.assertEqual({os.readlink(link).partition(":")[0] for link in descriptors.iterdir()}, {"pipe"})
