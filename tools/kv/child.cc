@@ -84,10 +84,10 @@ Child::~Child() {
   if (reports_ >= 0) ::close(reports_);
 }
 
-std::optional<int> Child::Ended() {
+std::optional<int> Child::Ended(std::chrono::milliseconds wait) {
   if (status_ || !started()) return status_;
   pollfd report{.fd = reports_, .events = POLLIN, .revents = 0};
-  if (::poll(&report, 1, 0) <= 0) return std::nullopt;
+  if (::poll(&report, 1, static_cast<int>(wait.count())) <= 0) return std::nullopt;
   // The command is killed when its supervisor dies.
   const int status = ReadSupervisorReport(reports_).value_or(W_EXITCODE(0, SIGKILL));
   killed_by_signal_ = WIFSIGNALED(status);

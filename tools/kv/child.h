@@ -3,6 +3,7 @@
 
 #include <sys/types.h>
 
+#include <chrono>
 #include <functional>
 #include <optional>
 #include <string>
@@ -26,8 +27,9 @@ class Child {
   pid_t pid() const { return pid_; }
   pid_t supervisor() const { return supervisor_; }
   bool killed_by_signal() const { return killed_by_signal_; }  // once Ended()
-  // Its exit status once it has ended, 128 + the signal's number if one killed it.
-  std::optional<int> Ended();
+  // Its exit status once it has ended, 128 + the signal's number if one killed it. The call
+  // blocks for at most `wait`.
+  std::optional<int> Ended(std::chrono::milliseconds wait = {});
 
  private:
   void Start(const std::function<void()>& exec);

@@ -10,7 +10,7 @@ namespace quorate::tools {
 
 // The interval between checks doubles between these, as most commands are short.
 inline constexpr std::chrono::microseconds kFirstCommandPoll{100};
-inline constexpr std::chrono::microseconds kMaxCommandPoll{5000};
+inline constexpr std::chrono::milliseconds kMaxCommandPoll{5};
 
 inline void PollCommand(const std::function<bool()>& done,
                         std::chrono::microseconds max_interval = kMaxCommandPoll) {

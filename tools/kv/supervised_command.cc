@@ -41,10 +41,11 @@ SupervisedCommand::~SupervisedCommand() {
 }
 
 void SupervisedCommand::Wait(const Condition& must_end) {
-  PollCommand([&] {
+  for (;;) {
     SuspendIfRequested();
-    return CommandEnded() || interrupt_.raised() || must_end();
-  });
+    if (CommandEnded() || interrupt_.raised() || must_end()) break;
+    child_.Ended(kMaxCommandPoll);  // A sleep would add its delay to that of the supervisor.
+  }
   // A terminal or a service manager signals both processes, and the command may notice first.
   const int status = child_.Ended().value_or(0);
   if (Interrupt::arrived()) {
