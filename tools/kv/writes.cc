@@ -1,8 +1,6 @@
 // put, del, cas, incr, append, touch: one key each.
 #include "tools/kv/writes.h"
 
-#include <unistd.h>
-
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
