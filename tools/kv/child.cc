@@ -38,6 +38,7 @@ Child::Child(const std::vector<std::string>& command, const std::string& variabl
              const std::string& value, int input) {
   const std::string setting = variable + "=" + value;
   std::vector<char*> arguments;
+  arguments.reserve(command.size() + 1);
   for (const std::string& word : command) arguments.push_back(const_cast<char*>(word.c_str()));
   arguments.push_back(nullptr);
   std::vector<char*> environment;
