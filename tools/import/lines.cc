@@ -74,6 +74,11 @@ bool IsHeader(const std::string& key, const std::string& value) {
          (value != "value" || IsOneOf(AsciiLowerCase(key), {"name", "id"}));
 }
 
+void RejectLeadingLine(std::uint64_t number, const std::string& what, RecordSink& sink) {
+  sink.Fail(number, "this line looks like " + what +
+                        ": delete it, or use --format lines if it is a record");
+}
+
 // A spreadsheet saves a title as a row with one filled cell, which also reads as a key with an
 // empty value. Returns false if the first line is probably a title or a header. The output of
 // `scan` must stay importable, so it only gets a warning.
@@ -98,13 +103,21 @@ bool CheckFirstLine(const Source::Head& head, bool from_scan, RecordSink& sink) 
                       AsciiLowerCase(second) == "key\tvalue";
   const std::string what = title ? "a title" : "a header";
   if (alone || (likely && edited)) {
-    sink.Fail(number, "this line looks like " + what +
-                          ": delete it, or use --format lines if it is a record");
+    RejectLeadingLine(number, what, sink);
     return false;
   }
   sink.Warn(number, "imported as a record. If this line is " + what + ", delete the key " +
                         Escape(key.substr(0, 100)));
   return true;
+}
+
+// `mark` is the first one, if the input is an export. Returns false if the import must stop.
+bool CheckStartOfLines(const Source::Head& head, const std::optional<LinesMark>& mark,
+                       bool from_scan, RecordSink& sink) {
+  if (!mark) return CheckFirstLine(head, from_scan, sink);
+  const std::optional<std::uint64_t> title = FindTitleOfExport(head, *mark);
+  if (title) RejectLeadingLine(*title, "a title", sink);
+  return !title;
 }
 
 std::optional<std::string> DetectLines(const Source::Head& head) {
@@ -184,10 +197,11 @@ bool IsLineCutShort(std::string_view line, const std::optional<LinesMark>& mark,
 void ReadLines(Source& source, RecordSink& sink, const FormatOptions& options) {
   std::optional<LinesMark> nearest = FindLinesMark(source.LookAhead());
   const bool from_scan = options.guessed && (nearest || LooksLikeScanOutput(source.LookAhead()));
-  if (options.guessed && !nearest && !CheckFirstLine(source.LookAhead(), from_scan, sink)) return;
+  if (options.guessed && !CheckStartOfLines(source.LookAhead(), nearest, from_scan, sink)) return;
+  const bool quoted = nearest && HasAddedQuotes(source.LookAhead());
   std::string line;
   for (std::uint64_t number = source.line(); source.ReadLine(line); number = source.line()) {
-    const bool in_table = nearest && nearest->in_table;
+    const bool in_table = quoted || (nearest && nearest->in_table);
     const std::optional<LinesMark> mark = MarkOfLine(line, sink.marks().open() && !in_table);
     if (sink.marks().open() && IsLineCutShort(line, mark, source)) break;
     if (mark) {
@@ -195,7 +209,7 @@ void ReadLines(Source& source, RecordSink& sink, const FormatOptions& options) {
       mark->begins ? sink.marks().Begin() : sink.marks().End();
       continue;
     }
-    if (nearest) RestoreExportedLine(*nearest, line);
+    if (nearest) RestoreExportedLine(nearest->added_spaces, in_table, line);
     if (IsBlankLine(line)) continue;
     if (in_table && line.size() >= kMaxSpreadsheetCell) {
       sink.SkipInvalid(number, "a spreadsheet may have cut this long value: import the original");

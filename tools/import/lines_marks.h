@@ -3,6 +3,7 @@
 #pragma once
 
 #include <cstddef>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -29,7 +30,11 @@ inline std::string_view MarkLine(std::string_view mark) {
 std::optional<LinesMark> ParseLinesMark(std::string_view line);
 // Returns the first mark, if the input is such an export.
 std::optional<LinesMark> FindLinesMark(const Source::Head& head);
-// Removes the spaces, quotes and empty cells that were added to a line of the export with `mark`.
-void RestoreExportedLine(const LinesMark& mark, std::string& line);
+// Whether a tool has quoted the cells of all records, even if it has left the marks alone.
+bool HasAddedQuotes(const Source::Head& head);
+// Returns the line number of a title that was added to the export with `mark`.
+std::optional<std::uint64_t> FindTitleOfExport(const Source::Head& head, const LinesMark& mark);
+// Removes the spaces, quotes and empty cells that were added to a line of an export.
+void RestoreExportedLine(std::size_t added_spaces, bool in_table, std::string& line);
 
 }  // namespace quorate::tools

@@ -165,6 +165,24 @@ TEST(SavedExport, ACellThatASpreadsheetHasCutIsSkipped) {
   EXPECT_EQ(Read(SavedBySpreadsheet(Exported("lines", {{"a", cut}}), '\t', false)).skipped, 1u);
 }
 
+TEST(SavedExport, AToolMayQuoteOnlyTheRecords) {
+  const std::string text = "# quorate export: begin\n\"a\"\t\"1\"\n# quorate export: end\n";
+  ExpectRecords(Replaced(text, "\"1\"", R"("\x74rue")"), {{"a", "true"}});
+  ExpectRecords(Replaced(text, "\"1\"", "\"\"\t\"ttl_ms=0\""), {{"a", ""}});
+  // The previous release could have written this file.
+  ExpectRecords(text, {{"\"a\"", "\"1\""}});
+}
+
+TEST(EditedExport, ATitleNeverBecomesAKey) {
+  const std::string saved = "# quorate export: begin\t\na\t1\n# quorate export: end\t\n";
+  for (const std::string& text :
+       {"Settings\t\n" + saved, Replaced(saved, "a\t1", "Settings\t\n\t\na\t1")}) {
+    EXPECT_TRUE(Contains(Read(text).failure, "a title")) << text;
+    EXPECT_EQ(Read(text, "lines").records, (Pairs{{"Settings", ""}, {"a", "1"}})) << text;
+  }
+  ExpectRecords(Replaced(saved, "1", ""), {{"a", ""}});
+}
+
 TEST(EditedExport, AChangedCellNeedsItsBase64Cleared) {
   const std::string text = Replaced(Exported("csv", {{"a", "1"}, {"b", "true"}}), "'true", "no");
   EXPECT_TRUE(Contains(Read(text).first_problem, "differs"));
