@@ -34,6 +34,11 @@ bool IsNameOfExpiry(std::string_view name) {
          IsOneOf(name, {"exp", "timetolive", "validuntil"});
 }
 
+// Programs write the ID in decimal or in hexadecimal, and jq may write it with an exponent.
+bool MayBeLeaseId(std::string_view text) {
+  return text.find_first_not_of("0123456789abcdefABCDEFx.+-") == std::string_view::npos;
+}
+
 // The date is the zero time of Go.
 bool MeansNoExpiry(std::string_view text, std::optional<double> number) {
   if (number) return *number <= 0;
@@ -67,10 +72,8 @@ bool NoteExtraField(const ExtraField& field, ExpiryFields& found) {
     found.ttl_ms = field.text;
   } else if (IsNameOfExpiry(name)) {
     NoteExpiryField(field, name, found);
-  } else if (name == "lease" || name == "leaseid") {
-    // Programs write the ID in decimal or in hexadecimal, and etcd's may be negative.
-    found.leased = field.text.find_first_not_of("0x") != std::string_view::npos &&
-                   !MeansNoExpiry(field.text, std::nullopt);
+  } else if (IsOneOf(name, {"lease", "leaseid"}) && MayBeLeaseId(field.text)) {
+    found.leased = found.leased || field.text.find_first_not_of("0x") != std::string_view::npos;
   } else if (name == "attached" && AsciiLowerCase(std::string(field.text)) == "true") {
     found.attached = true;
   } else {

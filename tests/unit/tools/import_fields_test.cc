@@ -78,6 +78,14 @@ TEST(ImportFields, EveryFormatKeepsATtlAndOmitsALeaseWithoutOne) {
   }
 }
 
+TEST(ImportFields, ALeaseThatIsNoIdIsAnOrdinaryField) {
+  for (const std::string& text : WithField("lease", "monthly")) {
+    const ImportResult read = Read(text);
+    EXPECT_EQ(read.records, (Pairs{{"a", "1"}})) << text;
+    EXPECT_EQ(read.ignored.at(0), "lease") << text;
+  }
+}
+
 TEST(ImportFields, IgnoredOnesAreNamed) {
   for (const std::string& text : WithField("Owner", "ann")) {
     const ImportResult read = Read(text);
