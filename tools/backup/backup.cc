@@ -36,9 +36,9 @@ namespace {
 // A node reads all of its database for a snapshot.
 constexpr std::chrono::minutes kSnapshotTimeout{60};
 constexpr std::chrono::seconds kPieceTimeout{30};
-// Before a piece of rows, a node may have to skip most of its database as garbage. That takes up to
-// this many times as long as the snapshot took.
-constexpr int kSnapshotTimesPerPiece = 4;
+// Before a piece of rows, a node may have to skip most of its database as garbage. With tiny rows,
+// that takes about ten times as long as the snapshot took.
+constexpr int kSnapshotTimesPerPiece = 30;
 constexpr std::chrono::seconds kRecordBackupTimeout{5};
 constexpr int kMaxKeptBackups = 10'000;
 // The bounds of the window. The largest holds 12 MiB, which is below a node's limit on the unread
@@ -398,9 +398,11 @@ class Backup {
 
   // A piece also waits for those that were requested before it.
   CallOptions PieceOptions(std::size_t ahead = 0) const {
-    const auto took = std::chrono::ceil<std::chrono::milliseconds>(taken_.took);
-    const auto timeout = kPieceTimeout * static_cast<int>(ahead / 2 + 1);
-    return OptionsFor(settings_, taken_.node, timeout + kSnapshotTimesPerPiece * took);
+    std::chrono::milliseconds timeout = kPieceTimeout * static_cast<int>(ahead / 2 + 1);
+    if (taken_.has_rows) {
+      timeout += kSnapshotTimesPerPiece * std::chrono::ceil<std::chrono::milliseconds>(taken_.took);
+    }
+    return OptionsFor(settings_, taken_.node, timeout);
   }
 
   ExitCode PrintDone(std::uint64_t bytes, bool recorded, const PrunedBackups& pruned) const {
