@@ -61,7 +61,7 @@ TEST_P(MaintenanceFaults, Flush) {
   });
 }
 
-// Raft snapshots and backups consist of a checkpoint's files.
+// Raft snapshots and backups are made from a checkpoint's files.
 TEST_P(MaintenanceFaults, Checkpoint) {
   auto db = Open(options_);
   ASSERT_TRUE(db->Flush());

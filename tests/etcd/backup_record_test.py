@@ -9,6 +9,7 @@ import unittest
 import proto_schema
 import wire
 from cluster import tls_environment, wait_until
+from etcd_client.snapshot import receive_blobs
 from etcd_support import EtcdTest
 from support import NOT_FOUND, OK, REFUSED, Cluster
 
@@ -236,6 +237,17 @@ class Permission(RecordTest):
             self.grpc_error(PERMISSION_DENIED, self.grpc(user="job").call, method)
         for fields in ({"current_at_us": 1}, {"sent_at_us": 1}):
             self.assertEqual(self.connect("client").write(update(**fields)).code, wire.Code.DENIED)
+
+    def test_an_etcd_snapshot_does_not_count_by_being_read(self):
+        self.grpc().call("Put", key="k", value=os.urandom(150_000))
+        before = self.record()["index"]
+        stream = self.grpc(user="job", window=1 << 14).start("Snapshot")
+        revision = stream.receive().header.revision
+        self.assertEqual(self.record()["index"], before)
+        receive_blobs(stream)
+        self.assertEqual((self.record()["index"], self.record()["unconfirmed"]["index"]), (before, revision))
+        self.expect(OK, "confirm-backup", env=self.job)
+        self.assertEqual(self.record()["index"], revision)
 
     def test_a_client_cannot_move_the_record_into_the_future_or_back(self):
         job, start = self.connect("job"), time.time()

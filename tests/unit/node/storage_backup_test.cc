@@ -148,12 +148,15 @@ TEST_P(BackupTest, WhatIsNoBackupAndWhatIsNewerAreNamed) {
   ASSERT_FALSE(other);
   EXPECT_EQ(other.error().code, ErrorCode::kMismatch);
   EXPECT_NE(other.error().message.find("not a Quorate backup"), std::string::npos);
-  std::string newer = bytes_;
-  newer[newer.find('\n') - 1] = '9';
-  const Status refused = OpenAndVerify(newer);
-  ASSERT_FALSE(refused);
-  EXPECT_EQ(refused.error().code, ErrorCode::kMismatch);
-  EXPECT_NE(refused.error().message.find("newer"), std::string::npos);
+  // A known format is rejected too, if the manifest is not of that format.
+  for (const char format : {'2', GetParam() ? '1' : '3', '9'}) {
+    std::string newer = bytes_;
+    newer[newer.find('\n') - 1] = format;
+    const Status refused = OpenAndVerify(newer);
+    ASSERT_FALSE(refused) << format;
+    EXPECT_EQ(refused.error().code, ErrorCode::kMismatch);
+    EXPECT_NE(refused.error().message.find("newer"), std::string::npos);
+  }
 }
 
 TEST(RestoreTest, AHoldCannotLowerTheFeatureVersion) {
