@@ -115,7 +115,8 @@ class CheckpointRows final : public LiveRows {
   }
 
   // Adds rows until the block is full or its part ends, and sets `place_` to the next block.
-  Status Fill(RowBlockWriter& block) {
+  // With small rows, the calls in this loop would cost more than the copying.
+  [[gnu::flatten]] Status Fill(RowBlockWriter& block) {
     while (iterator_->Valid() && !block.full()) QUORATE_RETURN_IF_ERROR(Step(block));
     if (!iterator_->status().ok()) return FailRocksDb(iterator_->status(), "reading " + directory_);
     if (iterator_->Valid()) {

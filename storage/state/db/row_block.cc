@@ -91,10 +91,12 @@ std::string RowBlockWriter::Finish() const {
   std::string block;
   AppendInt(block, part_);
   AppendInt(block, static_cast<std::uint32_t>(size));
-  block.resize(kRowBlockHeaderBytes + static_cast<std::size_t>(capacity));
-  const int written = LZ4_compress_fast(rows_.data(), block.data() + kRowBlockHeaderBytes, size,
-                                        capacity, kLz4Acceleration);
-  block.resize(kRowBlockHeaderBytes + static_cast<std::size_t>(written));
+  const auto compress = [&](char* out, std::size_t) {
+    const int written = LZ4_compress_fast(rows_.data(), out + kRowBlockHeaderBytes, size, capacity,
+                                          kLz4Acceleration);
+    return kRowBlockHeaderBytes + static_cast<std::size_t>(written);
+  };
+  block.resize_and_overwrite(kRowBlockHeaderBytes + static_cast<std::size_t>(capacity), compress);
   return block;
 }
 
