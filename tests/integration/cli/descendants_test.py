@@ -30,7 +30,8 @@ AS_JOB = [sys.executable, "-c", "import subprocess, sys; sys.exit(subprocess.cal
 
 
 def status_of(pid, field):
-    return Path(f"/proc/{pid}/status").read_text(encoding="utf-8").split(f"\n{field}:")[1].split()[0]
+    lines = Path(f"/proc/{pid}/status").read_text(encoding="utf-8").splitlines()
+    return next(line.split()[1] for line in lines if line.startswith(f"{field}:"))
 
 
 def has_ended(pid):

@@ -101,7 +101,7 @@ def options_of(command):
     """Yields the command and the long names of each option in its help, and then those of its subcommands."""
     text = run(command, "--help").stdout
     options = text.split("Examples:")[0].replace(", --", ",--")  # Newer releases of CLI11 add the space.
-    for names in re.findall(r"^ {2,10}(?:-\w, *)?(--[a-z][a-z,-]*)", options, re.MULTILINE):
+    for names in re.findall(r"^ {2,10}(?:-\w, *)?(--[a-z][a-z0-9,-]*)", options, re.MULTILINE):
         if names not in ("--help", "--version"):
             yield command, names.split(",")
     for subcommand in re.findall(r"^  (\S+)", text.partition("\nSubcommands:\n")[2].split("\n\n")[0], re.MULTILINE):
