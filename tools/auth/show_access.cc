@@ -92,6 +92,16 @@ ExitCode ShowAccess(const Settings& settings, const Result<Access>& access,
   return kExitOk;
 }
 
+// A node answers from its own copy of the policy, which may lack a completed change. Unless the
+// caller has named a node, this asks one that has just served a strong read.
+Result<Access> ReadFreshAccess(const Settings& settings) {
+  Client client(settings.client_options());
+  if (settings.node != 0) return client.ReadAccess({.node = settings.node});
+  const Result<HistoryPage> read = client.ReadHistory();  // needs no permission for any key
+  if (!read) return tl::make_unexpected(read.error());
+  return client.ReadAccess({.node = read->certificate.node});
+}
+
 void PrintIfNotEnforced(const Access& access) {
   if (!access.enforced) {
     std::printf("not enforced: everybody may do everything (quorate access on)\n");
@@ -146,8 +156,7 @@ ExitCode WhoAmI(const Settings& settings) {
 }
 
 ExitCode ListUsers(const Settings& settings) {
-  Client client(settings.client_options());
-  return ShowAccess(settings, client.ReadAccess({.node = settings.node}), [](const Access& access) {
+  return ShowAccess(settings, ReadFreshAccess(settings), [](const Access& access) {
     const auto limits = [](const User& user) { return DescribeLimits(user.limits); };
     const int name_width = ColumnWidth(20, access.users, &User::name);
     const int limits_width = ColumnWidth(30, access.users, limits);
@@ -163,8 +172,7 @@ ExitCode ListUsers(const Settings& settings) {
 }
 
 ExitCode ListRoles(const Settings& settings) {
-  Client client(settings.client_options());
-  return ShowAccess(settings, client.ReadAccess({.node = settings.node}), [](const Access& access) {
+  return ShowAccess(settings, ReadFreshAccess(settings), [](const Access& access) {
     const int name_width = ColumnWidth(20, access.roles, &Role::name);
     std::printf("%-*s  %s\n", name_width, "ROLE", "MAY");
     for (const Role& role : access.roles) {

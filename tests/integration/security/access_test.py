@@ -306,6 +306,20 @@ class Access(ClusterTest):
             (row,) = (line for line in table.splitlines() if line.startswith(name))
             self.assertEqual(row.rindex(" "), table.splitlines()[0].rindex(" "), table)
 
+    def test_the_lists_never_come_from_a_node_that_may_lag(self):
+        survivor, *others = self.cluster
+        for node in others:
+            node.kill()
+        try:
+            for kind in ("user", "role"):
+                code, out, _ = self.of(MANAGER, "--deadline", "2s", kind, "list")
+                self.assertNotEqual(code, OK, out)
+                self.assertIn("shop", self.done(MANAGER, "--node", survivor.id, kind, "list"))
+        finally:
+            for node in others:
+                node.start()
+            self.cluster.wait_ready()
+
     def test_a_restart_changes_nothing(self):
         for node in self.cluster:
             node.kill()
