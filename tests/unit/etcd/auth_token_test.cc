@@ -119,6 +119,8 @@ TEST_F(AuthToken, OutlastsARenewalButNotARevocation) {
   ASSERT_EQ(ca_.authority.Revoke({"member1"}), "");
   verifier_.credentials = ca_.Issue("member2", {"test", 2});
   EXPECT_FALSE(verifier_.Accepts(token));
+  EXPECT_FALSE(verifier_.Accepts(issuer_.Issue())) << "the renewed certificate is revoked too";
+  issuer_.credentials = ca_.Issue("later", {"test", 1});
   EXPECT_TRUE(verifier_.Accepts(issuer_.Issue()));
 }
 
