@@ -242,7 +242,7 @@ TEST_F(TlsFiles, CommentsAndKeysAreNoError) {
         Pem([&](BIO* out) { X509_print(out, ca_.certificate.get()); }), Pem(ca_.key),
         PrefixLines("# ", member_.pem() + List(ca_)), std::string("0 Z\xfcrich\r\n\n"),
         std::string(64, 'A') + "\n"}) {
-    EXPECT_EQ(CountParts(text + ca_.pem() + text), "1 0 0") << text;
+    EXPECT_EQ(CountParts(std::string(text).append(ca_.pem()).append(text)), "1 0 0") << text;
   }
 }
 
