@@ -12,11 +12,11 @@
 namespace quorate::tools {
 namespace {
 
-// A spreadsheet removes the quotes around a cell, and may drop a leading apostrophe.
+// Some spreadsheets drop a leading apostrophe.
 bool HasFragileStart(std::string_view bytes) {
   if (IsPlainInteger(bytes)) return false;
-  return bytes.starts_with(' ') || bytes.starts_with('"') || bytes.starts_with('\'') ||
-         bytes.starts_with(kLinesMarkStart) || StartsFormula(bytes) || MayBeRetyped(bytes);
+  return bytes.starts_with(' ') || bytes.starts_with('\'') || bytes.starts_with(kLinesMarkStart) ||
+         StartsFormula(bytes) || MayBeRetyped(bytes);
 }
 
 // A spreadsheet drops control characters, and git takes a file with a zero byte for binary.
@@ -50,6 +50,11 @@ void AppendLinesField(std::string& line, std::string_view bytes) {
   }
   const bool ends_with_space = bytes.ends_with(' ');
   if (ends_with_space) bytes.remove_suffix(1);
+  for (std::size_t at = bytes.find('"'); at != std::string_view::npos; at = bytes.find('"')) {
+    AppendEscaped(line, bytes.substr(0, at));
+    line += "\\x22";
+    bytes.remove_prefix(at + 1);
+  }
   AppendEscaped(line, bytes);
   if (ends_with_space) line += "\\x20";
 }

@@ -139,12 +139,7 @@ void WarnOfDoubtfulLine(const std::string& line, std::uint64_t number, bool gues
     }
     sink.WarnIfNotUtf8(number, line);
   }
-  const std::string_view value = std::string_view(line).substr(line.find('\t') + 1);
-  if (guessed && sink.marks().open() && value.starts_with('"')) {
-    sink.Warn(number,
-              "the quotes are imported as part of the value. If a tool has added them, add a tab "
-              "after the first mark of the export, and import it again");
-  } else if (guessed && IsInQuotes(value)) {
+  if (guessed && IsInQuotes(std::string_view(line).substr(line.find('\t') + 1))) {
     sink.Warn(number,
               "the quotes are imported as part of the value. Use --format tsv if they are "
               "spreadsheet quoting");

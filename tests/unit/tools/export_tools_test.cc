@@ -143,17 +143,6 @@ TEST(SavedExport, OrdinaryTextNeedsNoEscape) {
   }
 }
 
-TEST(SavedExport, OnlyALeadingQuoteIsEscaped) {
-  EXPECT_TRUE(Contains(Exported("lines", {{"a", R"({"b":"c"})"}, {"d", "\"e\""}}),
-                       "\na\t{\"b\":\"c\"}\nd\t\\x22e\"\n"));
-}
-
-TEST(SavedExport, QuotesThatTheMarksDoNotExplainAreReported) {
-  const std::string text = Replaced(Exported("lines", {{"a", "1"}}), "1", R"("[""b""]")");
-  EXPECT_TRUE(Contains(Read(text).doubt, "add a tab"));
-  ExpectRecords(Replaced(text, "begin", "begin\t"), {{"a", R"(["b"])"}});
-}
-
 TEST(SavedExport, ACellThatASpreadsheetHasCutIsSkipped) {
   const std::string cut(32'767, 'A');
   for (const std::string& value : {std::string(40'000, 'A'), std::string(30'000, '\0')}) {
