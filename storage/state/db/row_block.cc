@@ -17,8 +17,8 @@ constexpr std::size_t kRowBlockBytes = 256 << 10;
 // Far more than the largest row.
 constexpr std::size_t kMaxRowBlockBytes = 64 << 20;
 constexpr std::size_t kRowBlockHeaderBytes = sizeof(RowPart) + sizeof(std::uint32_t);
-// Compression limits the speed of a backup. These blocks are much larger than RocksDB's, which
-// makes up for some of the matches that a faster search misses.
+// A higher value makes LZ4 faster, and its output larger. These blocks are much larger than
+// RocksDB's, which makes up for some of the matches that a faster search misses.
 constexpr int kLz4Acceleration = 4;
 
 tl::unexpected<Error> FailRowBlock() {
