@@ -11,7 +11,7 @@ FROM ${BASE_IMAGE} AS build
 RUN apt-get update -q \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends \
       binutils libc6-dev ninja-build patchelf protobuf-compiler libprotobuf-dev libboost-dev librocksdb-dev liblz4-dev libssl-dev \
-      libjemalloc-dev prometheus-cpp-dev libspdlog-dev libcli11-dev nlohmann-json3-dev libexpected-dev libnghttp2-dev libcrypt-dev
+      libjemalloc-dev prometheus-cpp-dev libspdlog-dev libcli11-dev nlohmann-json3-dev libnghttp2-dev libcrypt-dev
 # No stable Debian has GCC 16 or CMake 4.4, so they come from conda-forge. The compiler uses Debian's headers and libraries.
 COPY --from=micromamba /bin/micromamba /usr/local/bin/
 COPY --from=micromamba /etc/ssl/certs/ca-certificates.crt /etc/ssl/certs/

@@ -14,7 +14,6 @@ dependencies:
   - ccache=4.14
   # Libraries. conda-forge's Python does not accept OpenSSL 4 yet.
   - cli11=2.7
-  - cpp-expected=1.3
   - libboost-devel=1.91
   - libnghttp2=1
   - libprotobuf=7.35

@@ -4,4 +4,4 @@ quorate_library(quorate_base assert.cc bytes.cc crc32c.cc key_set.cc progress.cc
 set_source_files_properties(assert.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)
 
 quorate_library(quorate_sorter sorter.cc)
-target_link_libraries(quorate_sorter PUBLIC quorate_base tl::expected)
+target_link_libraries(quorate_sorter PUBLIC quorate_base)

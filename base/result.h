@@ -9,8 +9,8 @@
 // How storage reports failure: as values.
 #pragma once
 
+#include <expected>
 #include <string>
-#include <tl/expected.hpp>
 
 namespace quorate::storage {
 
@@ -33,17 +33,17 @@ struct Error {
 };
 
 template <typename T>
-using Result = tl::expected<T, Error>;
+using Result = std::expected<T, Error>;
 using Status = Result<void>;
 
-[[gnu::cold]] inline tl::unexpected<Error> Fail(ErrorCode code, std::string message) {
-  return tl::make_unexpected(Error{code, std::move(message)});
+[[gnu::cold]] inline std::unexpected<Error> Fail(ErrorCode code, std::string message) {
+  return std::unexpected(Error{code, std::move(message)});
 }
 
 // Passes the error of one result on as another's: `if (!size) return Forward(size);`
 template <typename T>
-[[gnu::cold]] tl::unexpected<Error> Forward(const Result<T>& failed) {
-  return tl::make_unexpected(failed.error());
+[[gnu::cold]] std::unexpected<Error> Forward(const Result<T>& failed) {
+  return std::unexpected(failed.error());
 }
 
 }  // namespace quorate::storage

@@ -50,10 +50,10 @@ add_library(quorate_client STATIC
   types/certificate.cc types/connection_settings.cc types/environment.cc types/transaction_builders.cc
   types/access.cc types/anchors.cc types/level.cc types/result.cc types/seen.cc types/sign_in.cc types/token.cc)
 add_library(quorate::client ALIAS quorate_client)
-target_compile_features(quorate_client PUBLIC cxx_std_20)
+target_compile_features(quorate_client PUBLIC cxx_std_23)
 target_include_directories(quorate_client PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}/include>
                                                  $<INSTALL_INTERFACE:include>)
-target_link_libraries(quorate_client PUBLIC ${QUORATE_BOOST} ${QUORATE_EXPECTED} Threads::Threads
+target_link_libraries(quorate_client PUBLIC ${QUORATE_BOOST} Threads::Threads
                                      PRIVATE quorate_tls quorate_proto ${CMAKE_DL_LIBS})
 
 add_subdirectory(testing)

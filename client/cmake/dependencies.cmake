@@ -1,7 +1,7 @@
 # Finds the libraries that the client library links, both for its build and for find_package(quorate).
 #
 # A dependency whose targets already exist is used as it is, because a program can hold only one version of it. Each one is
-# wrapped in an imported target: quorate::boost, quorate::expected, quorate::protobuf and quorate::openssl. The installed
+# wrapped in an imported target: quorate::boost, quorate::protobuf and quorate::openssl. The installed
 # library refers only to these, so it does not matter which names the targets had, or whether they were imported.
 include("${CMAKE_CURRENT_LIST_DIR}/dependency_versions.cmake")
 
@@ -76,12 +76,6 @@ macro(quorate_find_dependencies boost_version)
     find_package(Boost ${boost_version} ${ARGN} CONFIG QUIET)
   endif()
   quorate_wrap_boost("Boost ${boost_version}")
-
-  if(NOT TARGET tl::expected)
-    find_package(tl-expected QUIET)
-  endif()
-  quorate_first_target(quorate_target tl::expected)
-  quorate_wrap(quorate::expected tl-expected libexpected-dev ${quorate_target})
 
   if(NOT TARGET protobuf::libprotobuf-lite AND NOT TARGET protobuf::libprotobuf)
     # Protobuf 22 and later link Abseil, which only their own package file knows. Older versions may have no such file.

@@ -35,9 +35,9 @@ if(NOT TARGET protobuf::protoc)
   quorate_import_protoc()
 endif()
 
-# Our targets link QUORATE_BOOST, QUORATE_EXPECTED, QUORATE_OPENSSL and QUORATE_PROTOBUF. The build bypasses the wrappers, because
+# Our targets link QUORATE_BOOST, QUORATE_OPENSSL and QUORATE_PROTOBUF. The build bypasses the wrappers, because
 # CMake rejects an imported target whose include directories do not exist yet.
-foreach(name boost expected openssl protobuf)
+foreach(name boost openssl protobuf)
   get_target_property(targets quorate::${name} INTERFACE_LINK_LIBRARIES)
   list(TRANSFORM targets REPLACE ".+" "$<BUILD_INTERFACE:\\0>")
   string(TOUPPER QUORATE_${name} variable)

@@ -63,7 +63,7 @@ inline bool HasOctal(std::string_view host) {
 
 inline Validation<const char*> ValidateHost(const std::string& host, bool bracketed) {
   constexpr std::size_t kMaxHostBytes = 255;
-  const auto reject = [](const char* reason) { return tl::unexpected<const char*>(reason); };
+  const auto reject = [](const char* reason) { return std::unexpected<const char*>(reason); };
   if (!bracketed && host.find(':') != std::string::npos) {
     const bool several = host.find_first_of("; \t\n|/") != std::string::npos;
     return reject(several ? "separate multiple addresses with commas"
@@ -87,16 +87,15 @@ inline Validation<const char*> ValidateHost(const std::string& host, bool bracke
 // ignored.
 inline Parsed<HostPort> ParseHostPort(std::string_view text) {
   const auto reject = [text](const std::string& reason) {
-    return tl::make_unexpected(Quoted(text) + " is not host:port: " + reason);
+    return std::unexpected(Quoted(text) + " is not host:port: " + reason);
   };
   const std::string_view address = Trimmed(text);
   // Users often paste a URL from a browser.
   if (const std::size_t scheme = address.find("://"); scheme != std::string_view::npos) {
     const std::string_view rest = address.substr(scheme + 3);
-    return tl::make_unexpected(Quoted(address) + " is not host:port: remove " +
-                               std::string(address.substr(0, scheme + 3)) +
-                               " and any path, as in " +
-                               std::string(rest.substr(0, rest.find('/'))));
+    return std::unexpected(Quoted(address) + " is not host:port: remove " +
+                           std::string(address.substr(0, scheme + 3)) + " and any path, as in " +
+                           std::string(rest.substr(0, rest.find('/'))));
   }
   const std::optional<HostPortText> parts = SplitHostPort(address);
   if (!parts) return reject("the port is missing (example: 127.0.0.1:7001)");
@@ -126,7 +125,7 @@ inline Parsed<std::vector<HostPort>> ParseHostPorts(std::string_view text) {
   std::vector<HostPort> addresses;
   for (const std::string_view item : SplitList(text)) {
     Parsed<HostPort> address = ParseHostPort(item);
-    if (!address) return tl::make_unexpected(std::move(address.error()));
+    if (!address) return std::unexpected(std::move(address.error()));
     addresses.push_back(*std::move(address));
   }
   return addresses;
@@ -142,14 +141,14 @@ inline Parsed<Members> ParseMembers(std::string_view text) {
     const std::size_t equals = std::min(item.find('='), item.size());
     const auto id = ParseNumber<std::uint64_t>(Trimmed(item.substr(0, equals))).value_or(0);
     if (equals == item.size() || id == 0) {
-      return tl::make_unexpected(Quoted(item) +
-                                 " is not ID=HOST:PORT with an id of 1 or more, such as "
-                                 "1=10.0.0.1:7101");
+      return std::unexpected(Quoted(item) +
+                             " is not ID=HOST:PORT with an id of 1 or more, such as "
+                             "1=10.0.0.1:7101");
     }
     Parsed<HostPort> address = ParseHostPort(item.substr(equals + 1));
-    if (!address) return tl::make_unexpected(std::move(address.error()));
+    if (!address) return std::unexpected(std::move(address.error()));
     if (!members.emplace(id, *std::move(address)).second) {
-      return tl::make_unexpected("id " + std::to_string(id) + " appears twice");
+      return std::unexpected("id " + std::to_string(id) + " appears twice");
     }
   }
   return members;

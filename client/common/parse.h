@@ -1,5 +1,5 @@
 // client/common/ has the code that both the client library and the server need. It is header-only
-// and uses only the standard library, tl::expected and Boost, because client/ is also built alone.
+// and uses only the standard library, std::expected and Boost, because client/ is also built alone.
 // Reading order:
 //   parse.h       the result type of parsers, and integers
 //   quantity.h    durations and sizes
@@ -14,11 +14,11 @@
 
 #include <algorithm>
 #include <charconv>
+#include <expected>
 #include <limits>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "client/common/utf8.h"
 
@@ -27,7 +27,7 @@ namespace quorate {
 // A parsed value, or a message for the user. The message quotes the input, says what is wrong with
 // it and usually gives an example: "'30' has no unit: write 30ms or 30s".
 template <typename T>
-using Parsed = tl::expected<T, std::string>;
+using Parsed = std::expected<T, std::string>;
 
 // Removes leading and trailing white space. That includes no-break spaces, which are common in text
 // copied from web pages.
@@ -77,8 +77,8 @@ Parsed<Number> ParseInteger(std::string_view text, Number min = std::numeric_lim
                             Number max = std::numeric_limits<Number>::max()) {
   const std::optional<Number> number = ParseNumber<Number>(Trimmed(text));
   if (number && *number >= min && *number <= max) return *number;
-  return tl::make_unexpected(Quoted(text) + " is not a whole number from " + std::to_string(min) +
-                             " to " + std::to_string(max));
+  return std::unexpected(Quoted(text) + " is not a whole number from " + std::to_string(min) +
+                         " to " + std::to_string(max));
 }
 
 }  // namespace quorate

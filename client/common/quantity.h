@@ -8,11 +8,11 @@
 #include <chrono>
 #include <cmath>
 #include <cstdint>
+#include <expected>
 #include <optional>
 #include <span>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "client/common/parse.h"
 
@@ -76,16 +76,16 @@ inline const Unit* ConsumeUnit(std::string_view& text, std::span<const Unit> uni
 }
 
 // Returns the sum of the terms in the base unit.
-inline tl::expected<double, QuantityError> ParseSum(std::string_view text,
-                                                    std::span<const Unit> units,
-                                                    bool allow_bare_number) {
+inline std::expected<double, QuantityError> ParseSum(std::string_view text,
+                                                     std::span<const Unit> units,
+                                                     bool allow_bare_number) {
   text = Trimmed(text);
-  if (text.starts_with('-')) return tl::make_unexpected(QuantityError::kNegative);
+  if (text.starts_with('-')) return std::unexpected(QuantityError::kNegative);
   std::optional<double> number = ConsumeNumber(text);
-  if (!number) return tl::make_unexpected(QuantityError::kNoNumber);
+  if (!number) return std::unexpected(QuantityError::kNoNumber);
   if (text.empty()) {
     if (allow_bare_number) return *number;
-    return tl::make_unexpected(QuantityError::kNoUnit);
+    return std::unexpected(QuantityError::kNoUnit);
   }
   for (double sum = 0; number; number = ConsumeNumber(text)) {
     const Unit* const unit = ConsumeUnit(text, units);
@@ -93,7 +93,7 @@ inline tl::expected<double, QuantityError> ParseSum(std::string_view text,
     sum += *number * static_cast<double>(unit->factor);
     if (text.empty()) return sum;
   }
-  return tl::make_unexpected(QuantityError::kUnknownUnit);
+  return std::unexpected(QuantityError::kUnknownUnit);
 }
 
 inline std::string DescribeError(QuantityError error, std::string_view text,
@@ -131,7 +131,7 @@ inline std::string FormatSize(std::uint64_t bytes) {
 // Parses a duration such as "250ms", "1.5 s" or "1m30s". The units are us, ms, s, m and h, which
 // may also be spelled out. A bare number is rejected because its unit would be ambiguous.
 // The result is neither rounded nor limited. Most callers want ParseDuration().
-inline tl::expected<double, QuantityError> ParseMicroseconds(std::string_view text) {
+inline std::expected<double, QuantityError> ParseMicroseconds(std::string_view text) {
   return quantity_internal::ParseSum(text, quantity_internal::kTimeUnits,
                                      /*allow_bare_number=*/false);
 }
@@ -143,12 +143,12 @@ inline Parsed<std::chrono::microseconds> ParseDuration(
     std::chrono::microseconds max = std::chrono::hours(24 * 365)) {
   const auto us = ParseMicroseconds(text);
   if (!us) {
-    return tl::make_unexpected(quantity_internal::DescribeError(
+    return std::unexpected(quantity_internal::DescribeError(
         us.error(), text, "a duration such as 250ms, 1.5s or 2m (us, ms, s, m, h)"));
   }
   if (*us < static_cast<double>(min.count()) || *us > static_cast<double>(max.count())) {
-    return tl::make_unexpected(Quoted(text) + " is out of range: " + FormatDuration(min) + " to " +
-                               FormatDuration(max));
+    return std::unexpected(Quoted(text) + " is out of range: " + FormatDuration(min) + " to " +
+                           FormatDuration(max));
   }
   return std::chrono::microseconds(std::llround(*us));
 }
@@ -160,16 +160,16 @@ inline Parsed<std::uint64_t> ParseSize(std::string_view text, std::uint64_t min 
   const auto bytes =
       quantity_internal::ParseSum(text, quantity_internal::kSizeUnits, /*allow_bare_number=*/true);
   if (!bytes) {
-    return tl::make_unexpected(quantity_internal::DescribeError(
+    return std::unexpected(quantity_internal::DescribeError(
         bytes.error(), text,
         "a size such as 64MiB, 512KiB or 4096 (K, M, G and T are powers of 1024)"));
   }
   if (*bytes < static_cast<double>(min) || *bytes > static_cast<double>(max)) {
-    return tl::make_unexpected(Quoted(text) + " is out of range: " + FormatSize(min) + " to " +
-                               FormatSize(max));
+    return std::unexpected(Quoted(text) + " is out of range: " + FormatSize(min) + " to " +
+                           FormatSize(max));
   }
   if (*bytes != std::floor(*bytes)) {
-    return tl::make_unexpected(Quoted(text) + " is not a whole number of bytes");
+    return std::unexpected(Quoted(text) + " is not a whole number of bytes");
   }
   return static_cast<std::uint64_t>(*bytes);
 }

@@ -20,12 +20,12 @@ struct AddressRoute {
 inline Parsed<AddressRoute> ParseRoute(std::string_view text) {
   const std::size_t equals = text.find('=');
   if (equals == std::string_view::npos) {
-    return tl::make_unexpected(Quoted(text) + " is not a route: write HOST:PORT=HOST:PORT");
+    return std::unexpected(Quoted(text) + " is not a route: write HOST:PORT=HOST:PORT");
   }
   const Parsed<HostPort> from = ParseHostPort(text.substr(0, equals));
-  if (!from) return tl::make_unexpected(from.error());
+  if (!from) return std::unexpected(from.error());
   const Parsed<HostPort> to = ParseHostPort(text.substr(equals + 1));
-  if (!to) return tl::make_unexpected(to.error());
+  if (!to) return std::unexpected(to.error());
   return AddressRoute{*from, *to};
 }
 
@@ -34,7 +34,7 @@ inline Parsed<std::map<std::string, std::string>> ParseRouteList(std::string_vie
   std::map<std::string, std::string> routes;
   for (const std::string_view item : SplitList(text)) {
     const Parsed<AddressRoute> route = ParseRoute(item);
-    if (!route) return tl::make_unexpected(route.error());
+    if (!route) return std::unexpected(route.error());
     routes[route->from.ToString()] = route->to.ToString();
   }
   return routes;

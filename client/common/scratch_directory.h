@@ -37,8 +37,8 @@ class ScratchDirectory {
     std::error_code ignored;
     std::string path = std::filesystem::absolute(parent, ignored) / (prefix + "-XXXXXX");
     if (::mkdtemp(path.data()) == nullptr) {
-      return tl::make_unexpected("cannot create a temporary directory in " + parent + ": " +
-                                 std::generic_category().message(errno));
+      return std::unexpected("cannot create a temporary directory in " + parent + ": " +
+                             std::generic_category().message(errno));
     }
     std::unique_ptr<ScratchDirectory> directory(new ScratchDirectory(std::move(path)));
     directory->StartWatchdog();

@@ -9,9 +9,9 @@
 
 #include <cerrno>
 #include <csignal>
+#include <expected>
 #include <string>
 #include <system_error>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "client/common/portability.h"
@@ -27,7 +27,7 @@ struct SpawnOptions {
 };
 
 // The program gets default signal handling, and no descriptors except the standard three.
-inline tl::expected<pid_t, std::error_code> SpawnProcess(SpawnOptions options) {
+inline std::expected<pid_t, std::error_code> SpawnProcess(SpawnOptions options) {
   const auto pointers = [](std::vector<std::string>& strings) {
     std::vector<char*> list(strings.size() + 1, nullptr);
     for (std::size_t i = 0; i < strings.size(); ++i) list[i] = strings[i].data();
@@ -64,7 +64,7 @@ inline tl::expected<pid_t, std::error_code> SpawnProcess(SpawnOptions options) {
       posix_spawn(&pid, arguments[0], &files, &attributes, arguments.data(), environment.data());
   posix_spawnattr_destroy(&attributes);
   posix_spawn_file_actions_destroy(&files);
-  if (error != 0) return tl::make_unexpected(std::error_code(error, std::generic_category()));
+  if (error != 0) return std::unexpected(std::error_code(error, std::generic_category()));
   return pid;
 }
 

@@ -2,14 +2,14 @@
 // name that starts with "Validate".
 #pragma once
 
+#include <expected>
 #include <string>
-#include <tl/expected.hpp>
 
 namespace quorate {
 
 // True if the input is valid. Otherwise error() is the reason: a message, or the layer's error
 // type if the caller also needs an error code. storage::Status is Validation<storage::Error>.
 template <typename Reason = std::string>
-using Validation = tl::expected<void, Reason>;
+using Validation = std::expected<void, Reason>;
 
 }  // namespace quorate

@@ -140,8 +140,7 @@ std::string RouteAdvice(const Call& call, const NodeTable& nodes) {
 
 void FailUnsubmitted(Call& call, Error error) {
   if (call.write.has_idempotency_key) IncludeEarlierCalls(error);
-  std::visit([&error](auto& handler) { handler(tl::make_unexpected(std::move(error))); },
-             call.handler);
+  std::visit([&error](auto& handler) { handler(std::unexpected(std::move(error))); }, call.handler);
 }
 
 Error ClosedBeforeReplyError(bool maybe_applied) {
@@ -150,7 +149,7 @@ Error ClosedBeforeReplyError(bool maybe_applied) {
 }
 
 void DeliverError(AnyHandler& handler, Error error) {
-  std::visit([&error](auto& typed) { typed(tl::make_unexpected(std::move(error))); }, handler);
+  std::visit([&error](auto& typed) { typed(std::unexpected(std::move(error))); }, handler);
 }
 
 }  // namespace quorate::internal

@@ -13,11 +13,11 @@ namespace quorate {
 
 namespace internal {
 
-tl::unexpected<ErrorPtr> Invalid(std::string detail) {
+std::unexpected<ErrorPtr> Invalid(std::string detail) {
   return Rejected(InvalidError(std::move(detail)));
 }
 
-tl::unexpected<ErrorPtr> TooLarge(std::string_view what, std::size_t bytes, std::size_t limit) {
+std::unexpected<ErrorPtr> TooLarge(std::string_view what, std::size_t bytes, std::size_t limit) {
   return Rejected(MakeError(ErrorCode::kTooLarge, ErrorClass::kFinal,
                             std::string(what) + " of " + std::to_string(bytes) +
                                 " bytes exceeds the limit of " + std::to_string(limit),

@@ -18,15 +18,15 @@
 namespace quorate::internal {
 
 // Errors with the codes kInvalid and kTooLarge, to return from a validator or to pass to Reject().
-tl::unexpected<ErrorPtr> Invalid(std::string detail);
-tl::unexpected<ErrorPtr> TooLarge(std::string_view what, std::size_t bytes, std::size_t limit);
+std::unexpected<ErrorPtr> Invalid(std::string detail);
+std::unexpected<ErrorPtr> TooLarge(std::string_view what, std::size_t bytes, std::size_t limit);
 
 Validation<ErrorPtr> ValidateKey(std::string_view key);
 Validation<ErrorPtr> ValidateKeyAndValue(std::string_view key, std::string_view value);
 Validation<ErrorPtr> ValidateRange(const Range& range);
 
 // Makes the call fail with `error` when it is started. Replaces an earlier error.
-inline void Reject(Call& call, tl::unexpected<ErrorPtr> error) {
+inline void Reject(Call& call, std::unexpected<ErrorPtr> error) {
   call.invalid = std::move(error.value());
 }
 

@@ -16,7 +16,7 @@ add_custom_command(
 add_library(quorate_proto STATIC duplicate_keys.cc field_counts.cc frame.cc record_digest.cc trace_context.cc ${WIRE_PB})
 # In one file, the parser of a message can inline the parsers of its fields.
 set_target_properties(quorate_proto PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
-target_compile_features(quorate_proto PUBLIC cxx_std_20)
+target_compile_features(quorate_proto PUBLIC cxx_std_23)
 target_include_directories(quorate_proto PUBLIC $<BUILD_INTERFACE:${QUORATE_SOURCES}>)
 target_include_directories(quorate_proto SYSTEM PUBLIC $<BUILD_INTERFACE:${QUORATE_GENERATED}>)
 target_link_libraries(quorate_proto PUBLIC ${QUORATE_PROTOBUF})

@@ -57,7 +57,7 @@ Result<T> Wait(boost::asio::io_context& loop, const std::shared_ptr<Core>& core,
   Submit(core, std::move(call),
          Handler<T>([waiting](Result<T> result) { waiting->Set(std::move(result)); }));
   if (auto result = waiting->Take(timeout + kLoopGrace)) return *std::move(result);
-  return tl::make_unexpected(LoopNotRunningError(has_effect));
+  return std::unexpected(LoopNotRunningError(has_effect));
 }
 
 // Waits for the call, and then runs its handler on this thread. That does not count as a callback.

@@ -112,7 +112,7 @@ class ComposedOperation : public std::enable_shared_from_this<ComposedOperation<
       step();
     } catch (...) {
       if (!step_finished_) {
-        Complete(tl::make_unexpected(
+        Complete(std::unexpected(
             MakeError(ErrorCode::kCallbackFailed, ErrorClass::kFinal,
                       "a callback threw an exception: " + DescribeCurrentException())));
       }

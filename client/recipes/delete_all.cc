@@ -29,12 +29,12 @@ class AtomicDeleteOperation final : public ComposedOperation<DeleteRangeReply> {
 
   void OnReply(Result<RangeTransactionReply> reply) {
     if (!reply) {
-      return Complete(tl::make_unexpected(
+      return Complete(std::unexpected(
           AdviseSteps(std::move(reply.error()), "call DeleteAllInSteps()", has_idempotency_key_)));
     }
     if (reply->results.empty()) {
-      return Complete(tl::make_unexpected(MakeError(ErrorCode::kProtocol, ErrorClass::kUnknown,
-                                                    "the reply to a range delete has no count")));
+      return Complete(std::unexpected(MakeError(ErrorCode::kProtocol, ErrorClass::kUnknown,
+                                                "the reply to a range delete has no count")));
     }
     Complete(DeleteRangeReply{.deleted = reply->results[0].count, .write = reply->write});
   }

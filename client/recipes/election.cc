@@ -36,7 +36,7 @@ class ConvertedOperation final : public ComposedOperation<T> {
     this->SubmitStep(std::exchange(step_, nullptr), &ConvertedOperation::OnReply);
   }
   void OnReply(Result<Reply> reply) {
-    if (!reply) return this->Complete(tl::make_unexpected(std::move(reply.error())));
+    if (!reply) return this->Complete(std::unexpected(std::move(reply.error())));
     this->Complete(convert_(*reply));
   }
 
@@ -107,7 +107,7 @@ internal::ComposedOperationPtr<WriteReply> AsyncCalls::MakeProclaim(const Electe
   if (!leader) Reject(*call, internal::Rejected(deposed));
   return internal::Converted<WriteReply, TransactionReply>(
       std::move(call), [deposed](TransactionReply& reply) -> Result<WriteReply> {
-        if (!reply.succeeded) return tl::make_unexpected(deposed);
+        if (!reply.succeeded) return std::unexpected(deposed);
         return std::move(reply.write);
       });
 }

@@ -55,7 +55,7 @@ class KeyFollower final : public ComposedOperation<Token> {
 
   void OnReadFailed(Error error) {
     if (IsStopRequest(error) || !followed_.on_error(error)) {
-      return Complete(tl::make_unexpected(std::move(error)));
+      return Complete(std::unexpected(std::move(error)));
     }
     ReportTrouble(std::string(ToString(error.code)) + ": no node can serve a strong read");
     const bool denied = error.code == ErrorCode::kDenied && IsPermanent(error);

@@ -139,7 +139,7 @@ class FirstRenewal final : public ComposedOperation<LeaseKeeper> {
   }
 
   void OnReply(Result<LeaseReply> reply) {
-    if (!reply) return Complete(tl::make_unexpected(std::move(reply.error())));
+    if (!reply) return Complete(std::unexpected(std::move(reply.error())));
     // The reply to a slow keep-alive, as during an election, says little about the time left.
     if (TimeSinceBoot() - sent_ > reply->ttl / 2 && ++slow_replies_ < kMaxSlowReplies)
       return Start();

@@ -60,7 +60,7 @@ class MirrorWaiter : public std::enable_shared_from_this<MirrorWaiter> {
     for (;;) {
       if (std::optional<Result<Token>> outcome = Outcome()) return *std::move(outcome);
       if (state_->loop->OnLoopThread()) {
-        return tl::make_unexpected(InvalidError(
+        return std::unexpected(InvalidError(
             "Mirror::WaitFor() would block the client's loop: use Client::AsyncWaitFor()"));
       }
       SendDueCalls();
@@ -70,7 +70,7 @@ class MirrorWaiter : public std::enable_shared_from_this<MirrorWaiter> {
 
   // Returns nothing while the wait must continue.
   std::optional<Result<Token>> Outcome() const {
-    const auto fail = [](Error error) { return Result<Token>(tl::unexpect, std::move(error)); };
+    const auto fail = [](Error error) { return Result<Token>(std::unexpect, std::move(error)); };
     const Mirror::State& state = *state_;
     const ForkSafeLock lock(state.mutex);
     if (IsIncludedIn(state.at)) return Result<Token>(state.at);
@@ -209,10 +209,10 @@ class MirrorWaitOperation final : public ComposedOperation<Token> {
 
   void Start() override {
     const std::shared_ptr<Core> core = core_.lock();  // The caller has a reference.
-    if (core->inherited()) return Finish(tl::make_unexpected(InheritedClientError()));
+    if (core->inherited()) return Finish(std::unexpected(InheritedClientError()));
     if (core->loop_handle() != state_->loop) {
       return core->strand().Post([self = Self()] {
-        self->Finish(tl::make_unexpected(InvalidError("the mirror belongs to another client")));
+        self->Finish(std::unexpected(InvalidError("the mirror belongs to another client")));
       });
     }
     const std::weak_ptr<MirrorWaitOperation> weak = Self();
@@ -239,7 +239,7 @@ class MirrorWaitOperation final : public ComposedOperation<Token> {
       return Finish(*std::move(outcome));
     }
     if (cancelled_) {
-      return Finish(tl::make_unexpected(
+      return Finish(std::unexpected(
           MakeError(ErrorCode::kCancelled, ErrorClass::kFinal, "the wait was cancelled")));
     }
     waiter_->SendDueCalls();

@@ -174,7 +174,7 @@ class NextPageOperation final : public ComposedOperation<ScanPage> {
                      std::to_string(progress_->first().certificate.applied_index) + ": " +
                      error.detail;
     }
-    Complete(tl::make_unexpected(std::move(error)));
+    Complete(std::unexpected(std::move(error)));
   }
 
   const std::shared_ptr<ScanProgress> progress_;

@@ -14,9 +14,9 @@ namespace quorate {
 namespace internal {
 
 Result<Token> SnapshotPosition(const Result<HistoryPage>& status) {
-  if (!status) return tl::make_unexpected(status.error());
+  if (!status) return std::unexpected(status.error());
   if (status->status.enabled) return status->position();
-  return tl::make_unexpected(InvalidError(
+  return std::unexpected(InvalidError(
       "history is off, and snapshots and Transact need it: run `quorate history on [--prefix P]`"));
 }
 
@@ -46,18 +46,18 @@ class SnapshotOperation final : public ComposedOperation<SnapshotReader> {
 
   void OnStatus(Result<HistoryPage> status) {
     Result<Token> position = SnapshotPosition(status);
-    if (!position) return Complete(tl::make_unexpected(std::move(position.error())));
+    if (!position) return Complete(std::unexpected(std::move(position.error())));
     if (level_.as_of) {
       position->term = level_.as_of->term;
       position->index = level_.as_of->index;
     }
     const std::uint64_t floor = status->status.floor;
     if (position->index >= floor) return Complete(SnapshotReader(core_, *position));
-    Complete(tl::make_unexpected(MakeError(ErrorCode::kCompacted, ErrorClass::kFinal,
-                                           "revision " + std::to_string(position->index) +
-                                               " is below the history's floor " +
-                                               std::to_string(floor) + ": read a later revision",
-                                           floor, position->index)));
+    Complete(std::unexpected(MakeError(ErrorCode::kCompacted, ErrorClass::kFinal,
+                                       "revision " + std::to_string(position->index) +
+                                           " is below the history's floor " +
+                                           std::to_string(floor) + ": read a later revision",
+                                       floor, position->index)));
   }
 
   const std::weak_ptr<Core> core_;
@@ -77,7 +77,7 @@ template <typename T, typename AnyCall>
 Result<T> ReadThrough(const std::weak_ptr<Core>& client, AnyCall&& call) {
   const std::shared_ptr<Core> core = client.lock();
   if (core != nullptr) return Wait<T>(core->loop(), core, std::forward<AnyCall>(call));
-  return tl::make_unexpected(
+  return std::unexpected(
       MakeError(ErrorCode::kClosed, ErrorClass::kFinal, "the snapshot's client is closed"));
 }
 

@@ -62,7 +62,7 @@ Result<TxnAttempt::Items> TxnAttempt::Get(const std::vector<std::string>& keys) 
     const bool needs_read = put != puts_.end() ? put->second.keep_expiry : !deleted_.Contains(key);
     if (needs_read) query.keys.push_back(key);
   }
-  if (failure_) return tl::make_unexpected(*failure_);
+  if (failure_) return std::unexpected(*failure_);
   Result<Items> stored = query.keys.empty() ? Items() : Read(query);
   if (!stored) return stored;
 
@@ -110,7 +110,7 @@ void TxnAttempt::Merge(const Range& range, Items stored, bool keys_only, Items& 
 // A limited scan may need several reads, because this transaction's deletes hide stored keys.
 Result<TxnAttempt::Items> TxnAttempt::Scan(const Range& range, const TxnScanOptions& options) {
   if (Require(ValidateRange(range))) ResolveIncrements(range);
-  if (failure_) return tl::make_unexpected(*failure_);
+  if (failure_) return std::unexpected(*failure_);
   constexpr std::uint64_t kUnreachable = std::numeric_limits<std::uint64_t>::max() / 2;
   const bool limited = options.limit != 0 && options.limit < kUnreachable;
   const auto full = [&](const Items& items) { return limited && items.size() >= options.limit; };
@@ -255,7 +255,7 @@ bool TxnAttempt::CommitsAtMostOnce() const {
 
 Result<GetReply> Txn::Get(StringViewArg key) {
   Result<std::vector<Item>> items = attempt_.Get({std::string(key)});
-  if (!items) return tl::make_unexpected(std::move(items.error()));
+  if (!items) return std::unexpected(std::move(items.error()));
   GetReply reply;
   reply.token = attempt_.snapshot();
   if (items->empty()) return reply;

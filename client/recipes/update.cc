@@ -59,12 +59,12 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
   }
 
   void OnRead(Result<GetReply> read) {
-    if (!read) return Complete(tl::make_unexpected(std::move(read.error())));
+    if (!read) return Complete(std::unexpected(std::move(read.error())));
     std::optional<std::string> current;
     if (read->found) current = std::move(read->value);
     ++attempts_;
     if (!RunCallback([&] { next_ = function_(current); })) {
-      return Complete(tl::make_unexpected(ClosedError()));
+      return Complete(std::unexpected(ClosedError()));
     }
     const bool deletes_absent_key = next_.kind == NewValue::Kind::kDelete && !current;
     if (next_.kind == NewValue::Kind::kAbort || deletes_absent_key) {
@@ -177,7 +177,7 @@ class UpdateOperation final : public ComposedOperation<UpdateReply> {
 
   // After an unknown outcome, even a conflict may have been caused by this update's own write.
   void Fail(Error error) {
-    Complete(tl::make_unexpected(std::move(unknown_).value_or(std::move(error))));
+    Complete(std::unexpected(std::move(unknown_).value_or(std::move(error))));
   }
 
   milliseconds TimeLeft() const { return TimeUntil(deadline_); }

@@ -78,7 +78,7 @@ class AsyncCalls::WatchOperation final : public internal::ComposedOperation<Toke
   }
 
   void OnError(Error error) {
-    if (EndsWatch(error)) return Complete(tl::make_unexpected(std::move(error)));
+    if (EndsWatch(error)) return Complete(std::unexpected(std::move(error)));
     // Only the first error of a series is reported, because the details differ between attempts.
     if (delay_ == milliseconds(0)) SetTrouble(ToString(error));
     delay_ = std::clamp(2 * delay_, kFirstWatchRetryDelay, kMaxWatchRetryDelay);

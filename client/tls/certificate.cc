@@ -179,24 +179,24 @@ std::string WithoutFinalDot(std::string host) {
 
 Validation<> ValidateCertificate(X509& certificate, const VerifyPolicy& policy) {
   if (!policy.host.empty() && !MatchesHost(certificate, policy.host)) {
-    return tl::make_unexpected("is valid for " + JoinHosts(Describe(certificate).hosts) +
-                               ", not for " + policy.host);
+    return std::unexpected("is valid for " + JoinHosts(Describe(certificate).hosts) + ", not for " +
+                           policy.host);
   }
   if (policy.cluster.empty()) return {};
   const auto identity = Describe(certificate).identity;
   if (!identity || (identity->member == 0 && !policy.allow_clients)) {
-    return tl::make_unexpected((policy.allow_clients
-                                    ? "is not a member or client certificate: it identifies "
-                                    : "is not a member certificate: it identifies ") +
-                               (identity ? identity->ToString() : "no cluster member or client"));
+    return std::unexpected((policy.allow_clients
+                                ? "is not a member or client certificate: it identifies "
+                                : "is not a member certificate: it identifies ") +
+                           (identity ? identity->ToString() : "no cluster member or client"));
   }
   if (identity->cluster != policy.cluster) {
-    return tl::make_unexpected("belongs to cluster " + identity->cluster + ", not to " +
-                               policy.cluster);
+    return std::unexpected("belongs to cluster " + identity->cluster + ", not to " +
+                           policy.cluster);
   }
   if (policy.member == 0 || identity->member == policy.member) return {};
-  return tl::make_unexpected("belongs to member " + std::to_string(identity->member) +
-                             ", not to member " + std::to_string(policy.member));
+  return std::unexpected("belongs to member " + std::to_string(identity->member) +
+                         ", not to member " + std::to_string(policy.member));
 }
 
 namespace {

@@ -178,7 +178,7 @@ CertificateFile ParseCertificateFile(std::string_view bytes) {
   return file;
 }
 
-tl::expected<CertificateFile, std::string> ReadCertificateFile(const std::string& path) {
+std::expected<CertificateFile, std::string> ReadCertificateFile(const std::string& path) {
   const auto close_file = [](std::FILE* opened) { std::fclose(opened); };
   const std::unique_ptr<std::FILE, decltype(close_file)> in(std::fopen(path.c_str(), "re"),
                                                             close_file);
@@ -186,11 +186,10 @@ tl::expected<CertificateFile, std::string> ReadCertificateFile(const std::string
   std::array<char, 4096> chunk{};
   while (in != nullptr && std::feof(in.get()) == 0 && std::ferror(in.get()) == 0) {
     bytes.append(chunk.data(), std::fread(chunk.data(), 1, chunk.size(), in.get()));
-    if (std::ssize(bytes) > kMaxPemFileBytes) return tl::make_unexpected(PemFileTooLargeText());
+    if (std::ssize(bytes) > kMaxPemFileBytes) return std::unexpected(PemFileTooLargeText());
   }
   if (in == nullptr || std::ferror(in.get()) != 0) {
-    return tl::make_unexpected("the file cannot be read: " +
-                               std::generic_category().message(errno));
+    return std::unexpected("the file cannot be read: " + std::generic_category().message(errno));
   }
   return ParseCertificateFile(bytes);
 }

@@ -4,10 +4,10 @@
 
 #include <openssl/x509.h>
 
+#include <expected>
 #include <memory>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 namespace quorate::tls {
@@ -44,6 +44,6 @@ struct CertificateFile {
 // PEM block that starts a line.
 CertificateFile ParseCertificateFile(std::string_view bytes);
 // Fails only if the file cannot be read or is too large. The error does not name the file.
-tl::expected<CertificateFile, std::string> ReadCertificateFile(const std::string& path);
+std::expected<CertificateFile, std::string> ReadCertificateFile(const std::string& path);
 
 }  // namespace quorate::tls

@@ -20,8 +20,8 @@ constexpr const char* kCiphers =
 
 constexpr const char* kProcessIsExiting = "the process is exiting";
 
-tl::unexpected<std::string> FileError(const std::string& file, const std::string& reason) {
-  return tl::make_unexpected(file + ": " + reason);
+std::unexpected<std::string> FileError(const std::string& file, const std::string& reason) {
+  return std::unexpected(file + ": " + reason);
 }
 
 // Describes OpenSSL's last error and clears its error queue.
@@ -42,7 +42,7 @@ Validation<> ValidateDates(const X509& certificate) {
   const Certificate described = Describe(certificate);
   const bool expired = described.not_after < Now();
   if (!expired && described.not_before <= Now()) return {};
-  return tl::make_unexpected(DescribeVerifyError(
+  return std::unexpected(DescribeVerifyError(
       &certificate, expired ? X509_V_ERR_CERT_HAS_EXPIRED : X509_V_ERR_CERT_NOT_YET_VALID));
 }
 
@@ -50,7 +50,7 @@ bool HasCaFile(const Files& files) {
   return !files.external || !files.ca.empty();
 }
 
-tl::expected<CertificateFile, std::string> ReadCaFile(const Files& files) {
+std::expected<CertificateFile, std::string> ReadCaFile(const Files& files) {
   if (!HasCaFile(files)) return CertificateFile();
   auto read = ReadCertificateFile(files.ca);
   if (!read) return FileError(files.ca, read.error());
@@ -123,7 +123,7 @@ Credentials::Loaded Credentials::Load(const Files& files) {
   const OpenSslUse openssl;
   if (!openssl) return FileError(files.ca, kProcessIsExiting);
   auto trusted = ReadCaFile(files);
-  if (!trusted) return tl::make_unexpected(trusted.error());
+  if (!trusted) return std::unexpected(trusted.error());
   return LoadWith(files, *std::move(trusted), std::make_shared<WatchedConnections>());
 }
 
@@ -135,7 +135,7 @@ Credentials::Loaded Credentials::LoadWith(const Files& files, CertificateFile tr
   }
   std::shared_ptr<Credentials> credentials(new Credentials(std::move(trusted), std::move(watched)));
   const Validation<> loaded = credentials->LoadOwnFiles(files);
-  if (!loaded) return tl::make_unexpected(loaded.error());
+  if (!loaded) return std::unexpected(loaded.error());
   return credentials;
 }
 
@@ -177,16 +177,16 @@ Validation<> Credentials::ValidateForMember(const Identity& member) const {
   const Chain own = OwnChain(context());
   for (const bool as_server : {true, false}) {
     const auto verified = VerifyChain(context(), own, {.of_server = as_server});
-    if (!verified) return tl::make_unexpected(verified.error().reason);
+    if (!verified) return std::unexpected(verified.error().reason);
   }
   return ValidateCertificate(*own.front(), {.cluster = member.cluster, .member = member.member});
 }
 
-tl::expected<std::shared_ptr<ReloadableCredentials>, std::string> ReloadableCredentials::Open(
+std::expected<std::shared_ptr<ReloadableCredentials>, std::string> ReloadableCredentials::Open(
     const Files& files) {
   const Stamps before = StampsOf(files);
   auto loaded = Credentials::Load(files);
-  if (!loaded) return tl::make_unexpected(loaded.error());
+  if (!loaded) return std::unexpected(loaded.error());
   return std::shared_ptr<ReloadableCredentials>(
       new ReloadableCredentials(files, before, *std::move(loaded)));
 }
@@ -196,7 +196,7 @@ std::shared_ptr<const Credentials> ReloadableCredentials::Get() const {
   return credentials_;
 }
 
-tl::expected<bool, std::string> ReloadableCredentials::ReloadIfStable() {
+std::expected<bool, std::string> ReloadableCredentials::ReloadIfStable() {
   const MutexLock lock(reload_mutex_);
   const Stamps now = StampsOf(files_);
   if (std::exchange(seen_stamps_, now) != now) {
@@ -209,18 +209,18 @@ tl::expected<bool, std::string> ReloadableCredentials::ReloadIfStable() {
   return reloaded;
 }
 
-tl::expected<bool, std::string> ReloadableCredentials::Reload() {
+std::expected<bool, std::string> ReloadableCredentials::Reload() {
   const MutexLock lock(reload_mutex_);
   seen_stamps_ = StampsOf(files_);
   return ReloadSeenFiles();
 }
 
-tl::expected<bool, std::string> ReloadableCredentials::ReloadSeenFiles() {
+std::expected<bool, std::string> ReloadableCredentials::ReloadSeenFiles() {
   if (loaded_stamps_ == seen_stamps_) return false;
   loaded_stamps_.reset();
   const Validation<> replaced = Replace();
   reported_error_ = replaced ? std::string() : replaced.error();
-  if (!replaced) return tl::make_unexpected(replaced.error());
+  if (!replaced) return std::unexpected(replaced.error());
   loaded_stamps_ = seen_stamps_;
   return true;
 }
@@ -229,14 +229,14 @@ Validation<> ReloadableCredentials::Replace() {
   const OpenSslUse openssl;
   if (!openssl) return FileError(files_.ca, kProcessIsExiting);
   auto trusted = ReadCaFile(files_);
-  if (!trusted) return tl::make_unexpected(trusted.error());
+  if (!trusted) return std::unexpected(trusted.error());
   const auto old = Get();
   if (!trusted->unusable.empty()) trusted->AddListsOf(old->authority());
   if (trusted->HasDamagedCertificate()) trusted->AddCertificatesOf(old->authority());
 
   const auto loaded = Credentials::LoadWith(files_, *trusted, old->connections());
   Validation<> valid =
-      loaded ? ValidateReplacement(files_, *old, **loaded) : tl::make_unexpected(loaded.error());
+      loaded ? ValidateReplacement(files_, *old, **loaded) : std::unexpected(loaded.error());
   const auto next = valid ? *loaded : WithOldCertificate(old, *std::move(trusted));
   if (next == old) return valid;
   // In the other order, a connection that is made with `next` could be checked with `old`.

@@ -6,10 +6,10 @@
 
 #include <array>
 #include <cstdint>
+#include <expected>
 #include <memory>
 #include <optional>
 #include <string>
-#include <tl/expected.hpp>
 #include <utility>
 
 #include "client/common/mutex.h"
@@ -35,7 +35,7 @@ struct Files {
 // Immutable and thread-safe.
 class Credentials {
  public:
-  using Loaded = tl::expected<std::shared_ptr<const Credentials>, std::string>;
+  using Loaded = std::expected<std::shared_ptr<const Credentials>, std::string>;
 
   // The error names the file. Unusable parts of the CA file are no error: authority() lists them.
   static Loaded Load(const Files& files);
@@ -76,17 +76,18 @@ class Credentials {
 //   lists apply in addition.
 class ReloadableCredentials {
  public:
-  static tl::expected<std::shared_ptr<ReloadableCredentials>, std::string> Open(const Files& files);
+  static std::expected<std::shared_ptr<ReloadableCredentials>, std::string> Open(
+      const Files& files);
 
   std::shared_ptr<const Credentials> Get() const;
   // Reloads changed files once they are the same as at the previous call, because the files are
   // seldom replaced all at once. Returns true if all new files are in use. The old certificate
   // stays in use after an error, which includes a member's new one not being valid for that member.
   // Every call retries a failed load, but returns the same error only once.
-  tl::expected<bool, std::string> ReloadIfStable();
+  std::expected<bool, std::string> ReloadIfStable();
   // Like ReloadIfStable(), but does not wait for the files to stop changing, and always returns the
   // error.
-  tl::expected<bool, std::string> Reload();
+  std::expected<bool, std::string> Reload();
 
  private:
   struct Stamp {
@@ -106,7 +107,7 @@ class ReloadableCredentials {
   static Stamps StampsOf(const Files& files);
   static std::shared_ptr<const Credentials> WithOldCertificate(
       const std::shared_ptr<const Credentials>& old, CertificateFile trusted);
-  tl::expected<bool, std::string> ReloadSeenFiles() QUORATE_REQUIRES(reload_mutex_);
+  std::expected<bool, std::string> ReloadSeenFiles() QUORATE_REQUIRES(reload_mutex_);
   Validation<> Replace() QUORATE_REQUIRES(reload_mutex_);
 
   const Files files_;

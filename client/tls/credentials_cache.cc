@@ -12,14 +12,14 @@ namespace {
 
 class CredentialsCache {
  public:
-  tl::expected<CachedCredentials, std::string> Open(const Files& files) {
+  std::expected<CachedCredentials, std::string> Open(const Files& files) {
     const MutexLock lock(mutex_);
     Entry& entry = by_paths_[{files.ca, files.certificate, files.key}];
     if (auto credentials = entry.credentials.lock()) {
       return CachedCredentials{std::move(credentials), entry.is_lent};
     }
     const auto opened = ReloadableCredentials::Open(files);
-    if (!opened) return tl::make_unexpected(opened.error());
+    if (!opened) return std::unexpected(opened.error());
     entry = {.credentials = *opened, .is_lent = false};
     return CachedCredentials{*opened, false};
   }
@@ -42,7 +42,7 @@ class CredentialsCache {
 
 }  // namespace
 
-tl::expected<CachedCredentials, std::string> OpenCachedCredentials(const Files& files) {
+std::expected<CachedCredentials, std::string> OpenCachedCredentials(const Files& files) {
   return PerProcess<CredentialsCache>().Open(files);
 }
 

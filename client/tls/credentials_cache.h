@@ -3,9 +3,9 @@
 // Thread-safe.
 #pragma once
 
+#include <expected>
 #include <memory>
 #include <string>
-#include <tl/expected.hpp>
 
 #include "client/tls/credentials.h"
 
@@ -16,7 +16,7 @@ struct CachedCredentials {
   bool is_lent = false;  // only their owner reloads them
 };
 
-tl::expected<CachedCredentials, std::string> OpenCachedCredentials(const Files& files);
+std::expected<CachedCredentials, std::string> OpenCachedCredentials(const Files& files);
 
 // Gives `credentials` to later clients that name `files`. A node's own clients thus trust exactly
 // what the node trusts.

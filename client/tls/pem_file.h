@@ -22,7 +22,7 @@ inline std::string PemFileTooLargeText() {
 inline Validation<> ValidatePemSize(const std::string& path) {
   struct stat found{};
   if (::stat(path.c_str(), &found) != 0 || found.st_size <= kMaxPemFileBytes) return {};
-  return tl::make_unexpected(PemFileTooLargeText());
+  return std::unexpected(PemFileTooLargeText());
 }
 
 }  // namespace quorate::tls

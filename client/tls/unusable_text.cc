@@ -62,7 +62,7 @@ Validation<> ValidateComment(std::string_view text, std::size_t first_line) {
   for (std::size_t number = first_line; !rest.empty(); ++number) {
     const std::string_view line = rest.substr(0, rest.find('\n'));
     if (const char* const part = DescribeUnusableLine(line, text)) {
-      return tl::make_unexpected("line " + std::to_string(number) + " has " + part);
+      return std::unexpected("line " + std::to_string(number) + " has " + part);
     }
     rest.remove_prefix(std::min(line.size() + 1, rest.size()));
   }

@@ -42,11 +42,11 @@ int TolerateByRules(int preverified, X509_STORE_CTX* check) {
   return is_tolerated ? 1 : 0;
 }
 
-tl::unexpected<ChainError> RejectedChain(const X509* certificate, int code) {
-  return tl::make_unexpected(ChainError{code, DescribeVerifyError(certificate, code)});
+std::unexpected<ChainError> RejectedChain(const X509* certificate, int code) {
+  return std::unexpected(ChainError{code, DescribeVerifyError(certificate, code)});
 }
 
-tl::expected<Chain, ChainError> RunChainCheck(X509_STORE_CTX* check, const ChainRules& rules) {
+std::expected<Chain, ChainError> RunChainCheck(X509_STORE_CTX* check, const ChainRules& rules) {
   if (X509_verify_cert(check) != 1) {
     return RejectedChain(X509_STORE_CTX_get_current_cert(check), X509_STORE_CTX_get_error(check));
   }
@@ -85,8 +85,8 @@ int CheckPeer(X509_STORE_CTX* handshake, void* /*argument*/) {
 
 }  // namespace
 
-tl::expected<Chain, ChainError> VerifyChain(SSL_CTX* context, const Chain& presented,
-                                            ChainRules rules) {
+std::expected<Chain, ChainError> VerifyChain(SSL_CTX* context, const Chain& presented,
+                                             ChainRules rules) {
   const std::unique_ptr<STACK_OF(X509), FreeBorrowedStack> untrusted(sk_X509_new_null());
   for (const SharedCertificate& one : presented) sk_X509_push(untrusted.get(), one.get());
   const std::unique_ptr<X509_STORE_CTX, decltype(&X509_STORE_CTX_free)> check(X509_STORE_CTX_new(),

@@ -5,8 +5,8 @@
 #include <openssl/ssl.h>
 
 #include <compare>
+#include <expected>
 #include <string>
-#include <tl/expected.hpp>
 
 #include "client/tls/certificate.h"
 #include "client/tls/certificate_file.h"
@@ -27,8 +27,8 @@ struct ChainError {
 
 // Checks the certificates that someone has presented against the CAs and the revocation lists of
 // `context`. Returns the chain up to a trusted CA. `presented` must not be empty.
-tl::expected<Chain, ChainError> VerifyChain(SSL_CTX* context, const Chain& presented,
-                                            ChainRules rules);
+std::expected<Chain, ChainError> VerifyChain(SSL_CTX* context, const Chain& presented,
+                                             ChainRules rules);
 
 // The certificates that `context` presents. It must have one.
 Chain OwnChain(SSL_CTX* context);

@@ -27,11 +27,11 @@ Options ConnectionSettings::ToOptions() const {
 }
 
 Parsed<std::string> NormalizeEndpoint(const std::string& text) {
-  return ParseHostPort(text).map(&HostPort::ToString);
+  return ParseHostPort(text).transform(&HostPort::ToString);
 }
 
 Parsed<std::string> NormalizeRoute(const std::string& text) {
-  return ParseRoute(text).map(&AddressRoute::ToString);
+  return ParseRoute(text).transform(&AddressRoute::ToString);
 }
 
 Parsed<std::string> ReadSecretFile(const std::string& path) {
@@ -42,15 +42,14 @@ Parsed<std::string> ReadSecretFile(const std::string& path) {
   for (char c = 0; secret.size() <= kMaxLineBytes && file.get(c) && c != '\n';) secret += c;
   if (secret.size() <= kMaxLineBytes) secret.erase(secret.find_last_not_of("\r ") + 1);
   if (secret.size() > wire::kMaxSecretBytes) {
-    return tl::make_unexpected("the first line of " + path +
-                               " is too long: a password is limited to " +
-                               std::to_string(wire::kMaxSecretBytes) + " bytes");
+    return std::unexpected("the first line of " + path + " is too long: a password is limited to " +
+                           std::to_string(wire::kMaxSecretBytes) + " bytes");
   }
   if (const auto valid = ValidateNoZeroByte(secret); !valid) {
-    return tl::make_unexpected(path + " " + valid.error());
+    return std::unexpected(path + " " + valid.error());
   }
   if (secret.empty() || file.bad()) {
-    return tl::make_unexpected(path + " cannot be read, or its first line is empty");
+    return std::unexpected(path + " cannot be read, or its first line is empty");
   }
   return secret;
 }

@@ -30,8 +30,8 @@ std::string ValueOfVariable(const char* name) {
   return value == nullptr ? "" : value;
 }
 
-tl::unexpected<std::string> BadVariable(const char* name, const std::string& reason) {
-  return tl::make_unexpected(name + (": " + reason));
+std::unexpected<std::string> BadVariable(const char* name, const std::string& reason) {
+  return std::unexpected(name + (": " + reason));
 }
 
 // Keeps `items` if the variable is unset.
@@ -114,7 +114,7 @@ Parsed<Options> ReadConnectionVariables() {
   if (read) read = ReadListVariable(kRouteVariable, NormalizeRoute, settings.routes);
   if (read) read = ReadTlsVariables(settings.tls);
   if (read) read = ReadUserVariables(settings);
-  if (!read) return tl::make_unexpected(std::move(read.error()));
+  if (!read) return std::unexpected(std::move(read.error()));
   Options options = settings.ToOptions();
   if (options.sign_in.secret.size() > wire::kMaxSecretBytes) {
     return BadVariable(kSecretVariable, "a password is limited to " +
@@ -127,7 +127,7 @@ Parsed<Options> ReadConnectionVariables() {
 }  // namespace internal
 
 Result<Options> Options::FromEnvironment() {
-  return internal::ReadConnectionVariables().map_error(internal::InvalidError);
+  return internal::ReadConnectionVariables().transform_error(internal::InvalidError);
 }
 
 }  // namespace quorate

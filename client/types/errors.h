@@ -30,8 +30,8 @@ namespace quorate::internal {
 using ErrorPtr = std::unique_ptr<Error>;
 
 // The failed result of a validator that returns Validation<ErrorPtr>.
-inline tl::unexpected<ErrorPtr> Rejected(Error error) {
-  return tl::make_unexpected(std::make_unique<Error>(std::move(error)));
+inline std::unexpected<ErrorPtr> Rejected(Error error) {
+  return std::unexpected(std::make_unique<Error>(std::move(error)));
 }
 
 inline Error InvalidError(std::string detail) {

@@ -143,7 +143,7 @@ std::optional<std::string> Wrong(const Sla& sla) {
 
 Result<Sla> CombineSla(Sla sla, const Level& level) {
   const auto reject = [](const std::string& what) {
-    return tl::make_unexpected(InvalidError(what + ": omit one of the two"));
+    return std::unexpected(InvalidError(what + ": omit one of the two"));
   };
   if (level.on_unmet != OnUnmet::kWait) {
     return reject("an SLA decides by itself what happens if a level is unmet, so it excludes on-unmet");
@@ -174,8 +174,8 @@ std::string Excerpt(std::string_view text) {
          "'";
 }
 
-tl::unexpected<Error> Refuse(std::string detail) {
-  return tl::make_unexpected(InvalidError(std::move(detail)));
+std::unexpected<Error> Refuse(std::string detail) {
+  return std::unexpected(InvalidError(std::move(detail)));
 }
 
 std::string_view Trim(std::string_view text) {

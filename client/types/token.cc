@@ -16,8 +16,8 @@ constexpr std::string_view kPrefix = "q1-";
 constexpr std::size_t kMaxTextBytes = 87;  // 3 + 16 + 1 + 16 + 1 + 20 + 1 + 20 + 1 + 8
 constexpr std::size_t kParts = 5;          // cluster, incarnation, term, index, check
 
-tl::unexpected<Error> Wrong(const std::string& what) {
-  return tl::make_unexpected(InvalidError("not a session token: " + what));
+std::unexpected<Error> Wrong(const std::string& what) {
+  return std::unexpected(InvalidError("not a session token: " + what));
 }
 
 template <typename T>

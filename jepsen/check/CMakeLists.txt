@@ -18,8 +18,7 @@ quorate_library(quorate_checkers
   linearizability/growing_set.cc linearizability/linearizability.cc linearizability/lookahead.cc linearizability/possible_values.cc
   linearizability/shown_registers.cc linearizability/shrink.cc linearizability/stale_read.cc linearizability/stepper.cc
   report/report.cc)
-find_package(tl-expected REQUIRED)
-target_link_libraries(quorate_checkers PUBLIC nlohmann_json::nlohmann_json tl::expected PRIVATE Boost::headers)
+target_link_libraries(quorate_checkers PUBLIC nlohmann_json::nlohmann_json PRIVATE Boost::headers)
 
 add_executable(quorate-check main.cc)
 target_link_libraries(quorate-check PRIVATE quorate_checkers CLI11::CLI11)

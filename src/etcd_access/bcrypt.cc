@@ -44,10 +44,10 @@ int CostOf(std::string_view hash) {
 
 Validation<> ValidateBcryptHash(std::string_view hash) {
   const int cost = CostOf(hash);
-  if (cost < kMinCost) return tl::make_unexpected("the password hash is not a bcrypt hash");
+  if (cost < kMinCost) return std::unexpected("the password hash is not a bcrypt hash");
   if (cost <= kMaxBcryptCost) return {};
-  return tl::make_unexpected("the password hash has the bcrypt cost " + std::to_string(cost) +
-                             ", but the limit is " + std::to_string(kMaxBcryptCost));
+  return std::unexpected("the password hash has the bcrypt cost " + std::to_string(cost) +
+                         ", but the limit is " + std::to_string(kMaxBcryptCost));
 }
 
 std::string BcryptHash(const std::string& password) {

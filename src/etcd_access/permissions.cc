@@ -62,13 +62,13 @@ bool CoversNoKey(const Permission& permission) {
 
 Validation<> AddPermission(const Permission& permission, std::string_view prefix, Role& role) {
   if (permission.type > PermissionType::kReadWrite) {
-    return tl::make_unexpected("the type of the permission is unknown");
+    return std::unexpected("the type of the permission is unknown");
   }
-  if (CoversNoKey(permission)) return tl::make_unexpected("the range contains no key");
+  if (CoversNoKey(permission)) return std::unexpected("the range contains no key");
   const std::size_t longest = std::max(permission.key.size(), permission.range_end.size());
   if (prefix.size() + longest > wire::kMaxKeyBytes) {
-    return tl::make_unexpected("the bounds of a permission are limited to " +
-                               std::to_string(wire::kMaxKeyBytes - prefix.size()) + " bytes");
+    return std::unexpected("the bounds of a permission are limited to " +
+                           std::to_string(wire::kMaxKeyBytes - prefix.size()) + " bytes");
   }
   const bool read = permission.type != PermissionType::kWrite;
   const bool write = permission.type != PermissionType::kRead;
@@ -79,15 +79,15 @@ Validation<> AddPermission(const Permission& permission, std::string_view prefix
     role.ranges.push_back({std::string(prefix) + permission.key,
                            NativeEnd(permission.range_end, prefix), read, write, read});
   } else {
-    return tl::make_unexpected("a role is limited to " + std::to_string(wire::kMaxRangeGrants) +
-                               " keys and ranges. Divide them between several roles");
+    return std::unexpected("a role is limited to " + std::to_string(wire::kMaxRangeGrants) +
+                           " keys and ranges. Divide them between several roles");
   }
   role.joins_grants = true;
   return {};
 }
 
-tl::expected<bool, std::string> RemovePermission(const Permission& keys, std::string_view prefix,
-                                                 Role& role) {
+std::expected<bool, std::string> RemovePermission(const Permission& keys, std::string_view prefix,
+                                                  Role& role) {
   const std::string_view key = keys.key.empty() ? kZeroByte : std::string_view(keys.key);
   bool clipped = false;
   const auto matches = [&](const auto& grant) {
@@ -100,7 +100,7 @@ tl::expected<bool, std::string> RemovePermission(const Permission& keys, std::st
   const std::size_t removed =
       std::erase_if(rest.grants, matches) + std::erase_if(rest.ranges, matches);
   if (clipped) {
-    return tl::make_unexpected(
+    return std::unexpected(
         "the role's grant also covers keys outside the history prefix. Change it with `quorate "
         "role set`");
   }

@@ -29,8 +29,8 @@ bool CoversNoKey(const Permission& permission);
 Validation<> AddPermission(const Permission& permission, std::string_view prefix, Role& role);
 // Removes the grants with the bounds of `keys`, and returns whether there were any. Fails if one of
 // them also covers keys outside the prefix.
-tl::expected<bool, std::string> RemovePermission(const Permission& keys, std::string_view prefix,
-                                                 Role& role);
+std::expected<bool, std::string> RemovePermission(const Permission& keys, std::string_view prefix,
+                                                  Role& role);
 // Returns what the role may read or write under the prefix, sorted by key.
 std::vector<Permission> PermissionsOf(const Role& role, std::string_view prefix);
 

@@ -30,12 +30,12 @@ HttpReply RejectionReply(unsigned http_status, Code code, const char* text) {
 Validation<const char*> ValidateJsonCaller(const HttpRequest& request,
                                            const gateway::AccessRules& rules) {
   if (!gateway::IsAllowedAddress(request.remote_address, rules)) {
-    return tl::make_unexpected(kOnlyLocalCallers);
+    return std::unexpected(kOnlyLocalCallers);
   }
   if (Probes::Owns(request.path()) || request.path() == "/metrics") return {};
   if (auto valid = gateway::ValidateHostHeader(request, rules); !valid) return valid;
   if (gateway::IsCrossOrigin(request)) {
-    return tl::make_unexpected("cross-origin requests are not allowed");
+    return std::unexpected("cross-origin requests are not allowed");
   }
   return {};
 }
@@ -66,7 +66,7 @@ void EtcdApi::Start(const std::shared_ptr<etcd_api::Call>& call) {
 Validation<HttpReply> EtcdApi::ValidateCaller(const HttpRequest& request) const {
   const auto valid = etcd_api::ValidateJsonCaller(request, access_rules_);
   if (valid) return {};
-  return tl::make_unexpected(
+  return std::unexpected(
       etcd_api::RejectionReply(403, etcd_api::Code::kPermissionDenied, valid.error()));
 }
 

@@ -163,11 +163,11 @@ bool IsUrgentMethod(std::string_view method) {
          (method.starts_with("/etcdserverpb.Auth/") && !IsPolicyMethod(method));
 }
 
-tl::expected<gateway::CallPlan, Status> PlanRequest(std::string_view method,
-                                                    std::string_view request,
-                                                    const NeedsQuorum& needs_quorum) {
+std::expected<gateway::CallPlan, Status> PlanRequest(std::string_view method,
+                                                     std::string_view request,
+                                                     const NeedsQuorum& needs_quorum) {
   const auto parts = CountParts(NameWithoutService(method), request);
-  if (!parts) return tl::make_unexpected(parts.error());
+  if (!parts) return std::unexpected(parts.error());
   RequestShape shape = ShapeOf(method, request);
   shape.parts = *parts;
   const std::size_t copies =

@@ -2,9 +2,9 @@
 #pragma once
 
 #include <cstddef>
+#include <expected>
 #include <functional>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "src/etcd_api/rpc/status.h"
 #include "src/gateway/sharing/lanes.h"
@@ -20,8 +20,8 @@ using NeedsQuorum = std::function<bool(std::string_view key, std::string_view ra
 
 // `method` has one request. It fails only as CountParts() does, and the services find all other
 // errors.
-tl::expected<gateway::CallPlan, Status> PlanRequest(std::string_view method,
-                                                    std::string_view request,
-                                                    const NeedsQuorum& needs_quorum = {});
+std::expected<gateway::CallPlan, Status> PlanRequest(std::string_view method,
+                                                     std::string_view request,
+                                                     const NeedsQuorum& needs_quorum = {});
 
 }  // namespace quorate::etcd_api

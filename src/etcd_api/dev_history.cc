@@ -11,7 +11,7 @@ DevHistory::DevHistory(boost::asio::io_context& loop, const Options& client_opti
 
 void DevHistory::OnReply(const Result<HistoryReply>& reply) {
   client_.Close();
-  done_(reply ? Validation<>() : tl::make_unexpected(reply.error().detail));
+  done_(reply ? Validation<>() : std::unexpected(reply.error().detail));
 }
 
 }  // namespace quorate::etcd_api

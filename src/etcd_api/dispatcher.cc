@@ -57,7 +57,7 @@ Validation<Status> ParseReadLevel(const HttpRequest& request, std::optional<Leve
   if (text.empty()) return {};
   const Result<Level> parsed = ParseLevel(text);
   if (!parsed) {
-    return tl::make_unexpected(
+    return std::unexpected(
         OwnError(Code::kInvalidArgument, "invalid quorate-read: " + parsed.error().detail));
   }
   level = *parsed;

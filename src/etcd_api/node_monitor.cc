@@ -41,21 +41,21 @@ bool NodeMonitor::Meets(Requirements requirements) {
 
 void NodeMonitor::Confirm(Requirements requirements, Done done) {
   status_read_.Then([this, requirements, done = std::move(done)](const Result<NodeStatus>& status) {
-    if (!status) return done(tl::make_unexpected(NoAnswerStatus(status.error())));
+    if (!status) return done(std::unexpected(NoAnswerStatus(status.error())));
     LearnStatus(*status);
     if (const auto valid = ValidateNode(requirements); !valid) return done(valid);
     if (keys_ || !requirements.history) return done({});
     history_read_.Then([this, done](const Result<HistoryPage>& page) {
       if (page) LearnHistory(page->certificate.applied_index, page->status);
       if (keys_) return done({});
-      done(tl::make_unexpected(page ? HistoryOffStatus() : ToStatus(page.error())));
+      done(std::unexpected(page ? HistoryOffStatus() : ToStatus(page.error())));
     });
   });
 }
 
 void NodeMonitor::ConfirmAnswering(Done done) {
   status_read_.Then([this, done = std::move(done)](const Result<NodeStatus>& status) {
-    if (!status) return done(tl::make_unexpected(NoAnswerStatus(status.error())));
+    if (!status) return done(std::unexpected(NoAnswerStatus(status.error())));
     LearnStatus(*status);
     done({});
   });
@@ -122,19 +122,18 @@ bool NodeMonitor::IsOutOfTouch() const {
 
 Validation<Status> NodeMonitor::ValidateNode(Requirements requirements) const {
   if (!status_ || status_->cluster_id == 0) {
-    return tl::make_unexpected(
-        OwnError(Code::kUnavailable, "this node has not joined a cluster yet"));
+    return std::unexpected(OwnError(Code::kUnavailable, "this node has not joined a cluster yet"));
   }
   if (status_->member == "none") {
-    return tl::make_unexpected(OwnError(Code::kUnavailable, "this node is not a cluster member"));
+    return std::unexpected(OwnError(Code::kUnavailable, "this node is not a cluster member"));
   }
   // A member that crashed before its first flush has an empty state until it learns of a commit.
   if (status_->applied == 0 && (requirements.history || requirements.leader || requirements.data)) {
-    return tl::make_unexpected(OwnError(
+    return std::unexpected(OwnError(
         Code::kUnavailable, "this node has no data until it reaches a quorum and applies its log"));
   }
   if (requirements.leader && status_->leader == 0 && IsOutOfTouch()) {
-    return tl::make_unexpected(NoLeaderStatus("this node has lost contact with the leader"));
+    return std::unexpected(NoLeaderStatus("this node has lost contact with the leader"));
   }
   return {};
 }

@@ -89,7 +89,7 @@ bool HasProbeParameter(std::string_view target, std::string_view parameter) {
 // Corruption that no entry has touched leaves the node in service.
 Validation<Status> ValidateApplying(const Node& node) {
   if (!node.apply_stopped()) return {};
-  return tl::make_unexpected(OwnError(
+  return std::unexpected(OwnError(
       Code::kUnavailable, "this node's database is corrupt, so it has stopped applying entries"));
 }
 
@@ -186,7 +186,7 @@ void Probes::RunCheck(Kind kind, NodeMonitor::Done done) {
     case Kind::kNonLearner:
       return monitor_.ConfirmAnswering([this, done](const Validation<Status>& valid) {
         if (!valid || !monitor_.is_learner()) return done(valid);
-        done(tl::make_unexpected(OwnError(Code::kUnavailable, "this node is a learner")));
+        done(std::unexpected(OwnError(Code::kUnavailable, "this node is a learner")));
       });
   }
 }
@@ -228,7 +228,7 @@ void Probes::AddMethods(MethodTable& table) {
 }
 
 void Probes::Check(bool serializable, NodeMonitor::Done done) {
-  if (denies_everyone_()) return done(tl::make_unexpected(NoMemberTlsStatus()));
+  if (denies_everyone_()) return done(std::unexpected(NoMemberTlsStatus()));
   if (const auto applying = ValidateApplying(node_); !applying) return done(applying);
   monitor_.KeepPolling();
   monitor_.Confirm({.history = true, .leader = !serializable},
@@ -242,13 +242,13 @@ void Probes::CheckLeader(NodeMonitor::Done done) {
   const auto late = std::chrono::steady_clock::now() + kProbeElectionTimeout;
   strong_read_.Then(
       [this, late, term = node_.term(), done = std::move(done)](const Result<HistoryPage>& page) {
-        if (!page) return done(tl::make_unexpected(ToStatus(page.error())));
+        if (!page) return done(std::unexpected(ToStatus(page.error())));
         if (page->certificate.term > term && std::chrono::steady_clock::now() > late) {
-          return done(tl::make_unexpected(NoLeaderStatus()));
+          return done(std::unexpected(NoLeaderStatus()));
         }
         const std::string failure = node_.forwarding_failure();
         if (failure.empty()) return done({});
-        done(tl::make_unexpected(OwnError(Code::kUnavailable, failure)));
+        done(std::unexpected(OwnError(Code::kUnavailable, failure)));
       });
 }
 
@@ -256,7 +256,7 @@ void Probes::CheckCaughtUp(NodeMonitor::Done done) {
   if (!node_.reported.gap().time) return done({});
   catch_up_read_.Then([done = std::move(done)](const Result<HistoryPage>& page) {
     if (page) return done({});
-    done(tl::make_unexpected(
+    done(std::unexpected(
         OwnError(Code::kUnavailable, "this node has not caught up with the cluster")));
   });
 }

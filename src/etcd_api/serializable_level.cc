@@ -6,10 +6,10 @@ Parsed<Level> ParseSerializableLevel(std::string_view text) {
   const auto level = ParseLevel(text);
   if (level && !level->token && !level->as_of) return *level;
   const bool bounded = !level && text.starts_with("bounded");
-  return tl::make_unexpected(bounded ? level.error().detail
-                                     : Quoted(text) +
-                                           " is not eventual, strong or bounded:DURATION, such as "
-                                           "bounded:1s. For global prefixes, use strong-local");
+  return std::unexpected(bounded ? level.error().detail
+                                 : Quoted(text) +
+                                       " is not eventual, strong or bounded:DURATION, such as "
+                                       "bounded:1s. For global prefixes, use strong-local");
 }
 
 }  // namespace quorate::etcd_api

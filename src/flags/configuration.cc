@@ -14,8 +14,8 @@ namespace {
 constexpr std::string_view kEscapes = "\"\\nrt";
 constexpr std::string_view kEscaped = "\"\\\n\r\t";
 
-tl::unexpected<std::string> SyntaxError(std::string message) {
-  return tl::make_unexpected(std::move(message));
+std::unexpected<std::string> SyntaxError(std::string message) {
+  return std::unexpected(std::move(message));
 }
 
 // `text` starts with a backslash. An unknown escape is kept literally.

@@ -48,8 +48,8 @@ Parsed<std::string> NormalizeBoolean(const std::string& text) {
   for (const char* no : {"false", "off", "no", "disable", "0", "f", "n"}) {
     if (word == no) return "false";
   }
-  return tl::make_unexpected(text.empty() ? "missing value: expected true or false"
-                                          : Quoted(text) + " is not true or false");
+  return std::unexpected(text.empty() ? "missing value: expected true or false"
+                                      : Quoted(text) + " is not true or false");
 }
 
 Parsed<std::string> ReadConfigFile(const std::string& path) {
@@ -61,9 +61,9 @@ Parsed<std::string> ReadConfigFile(const std::string& path) {
   std::string bytes(kMaxFileBytes + 1, '\0');
   if (file != nullptr) bytes.resize(std::fread(bytes.data(), 1, bytes.size(), file.get()));
   if (file == nullptr || std::ferror(file.get()) != 0) {
-    return tl::make_unexpected(std::string("cannot be read: ") + std::strerror(errno));
+    return std::unexpected(std::string("cannot be read: ") + std::strerror(errno));
   }
-  if (bytes.size() > kMaxFileBytes) return tl::make_unexpected("is longer than 1 MiB");
+  if (bytes.size() > kMaxFileBytes) return std::unexpected("is longer than 1 MiB");
   return bytes;
 }
 
@@ -122,7 +122,7 @@ Parsed<Program::NextStep> Program::Parse(int argc, const char* const* argv) {
   show_variables();
   ApplyEnvironment();
   if (!config_.empty()) ApplyFile(config_);
-  if (!error_.empty()) return tl::make_unexpected(error_);
+  if (!error_.empty()) return std::unexpected(error_);
   return NextStep::kRun;
 }
 

@@ -126,14 +126,14 @@ Argument Argument::Transform(std::function<Parsed<std::string>(const std::string
 
 Argument Argument::Duration(std::chrono::microseconds min, std::chrono::microseconds max) const {
   const auto parse = [min, max](const std::string& text) {
-    return ParseDuration(text, min, max).map(FormatDuration);
+    return ParseDuration(text, min, max).transform(FormatDuration);
   };
   return Transform(parse, "DURATION:" + FormatDuration(min) + ".." + FormatDuration(max));
 }
 
 Argument Argument::Size(std::uint64_t min, std::uint64_t max) const {
   const auto parse = [min, max](const std::string& text) {
-    return ParseSize(text, min, max).map(FormatSize);
+    return ParseSize(text, min, max).transform(FormatSize);
   };
   return Transform(parse, "SIZE:" + FormatSize(min) + ".." + FormatSize(max));
 }
@@ -144,7 +144,7 @@ Argument Argument::OneOf(const std::vector<std::string>& words) const {
   const auto parse = [words, all](const std::string& text) -> Parsed<std::string> {
     std::string word = CLI::detail::to_lower(std::string(Trimmed(text)));
     if (std::find(words.begin(), words.end(), word) != words.end()) return word;
-    return tl::make_unexpected(Quoted(text) + " is not one of " + all);
+    return std::unexpected(Quoted(text) + " is not one of " + all);
   };
   return Transform(parse, "{" + all + "}");
 }

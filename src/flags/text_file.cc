@@ -41,9 +41,9 @@ void NormalizeLineEndings(std::string& text) {
 
 }  // namespace
 
-tl::expected<DecodedText, std::string> DecodeText(std::string_view bytes) {
+std::expected<DecodedText, std::string> DecodeText(std::string_view bytes) {
   const auto detected = DetectEncoding(bytes);
-  if (!detected) return tl::make_unexpected(detected.error());
+  if (!detected) return std::unexpected(detected.error());
   bytes.remove_prefix(detected->bom_bytes);
   DecodedText decoded;
   if (detected->encoding == Encoding::kUtf8) {
@@ -51,13 +51,13 @@ tl::expected<DecodedText, std::string> DecodeText(std::string_view bytes) {
   } else {
     Utf16Decoder decoder(detected->encoding);
     if (!decoder.Decode(bytes, decoded.text) || !decoder.complete()) {
-      return tl::make_unexpected(
+      return std::unexpected(
           "starts as UTF-16 but contains invalid UTF-16: the file may be corrupt");
     }
   }
   NormalizeLineEndings(decoded.text);
   if (auto valid = ValidateNoZeroByte(decoded.text); !valid) {
-    return tl::make_unexpected(std::move(valid.error()));
+    return std::unexpected(std::move(valid.error()));
   }
   const std::size_t invalid = FindInvalidUtf8(decoded.text);
   if (invalid != std::string::npos) {
@@ -69,14 +69,13 @@ tl::expected<DecodedText, std::string> DecodeText(std::string_view bytes) {
   return decoded;
 }
 
-tl::expected<DetectedEncoding, std::string> DetectEncoding(std::string_view head) {
+std::expected<DetectedEncoding, std::string> DetectEncoding(std::string_view head) {
   if (const Compression* compression = FindCompression(head)) {
-    return tl::make_unexpected("is compressed with " + std::string(compression->name) +
-                               ": decompress it with " +
-                               std::string(compression->decompress_command));
+    return std::unexpected("is compressed with " + std::string(compression->name) +
+                           ": decompress it with " + std::string(compression->decompress_command));
   }
   if (head.starts_with("\xff\xfe\0\0"sv) || head.starts_with("\0\0\xfe\xff"sv)) {
-    return tl::make_unexpected("is UTF-32: convert it with iconv -f UTF-32 -t UTF-8");
+    return std::unexpected("is UTF-32: convert it with iconv -f UTF-32 -t UTF-8");
   }
   if (head.starts_with("\xef\xbb\xbf")) return DetectedEncoding{Encoding::kUtf8, 3};
   if (head.starts_with("\xff\xfe")) return DetectedEncoding{Encoding::kUtf16Little, 2};

@@ -6,9 +6,9 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "client/common/utf8.h"
 
@@ -22,7 +22,7 @@ struct DecodedText {
 
 // Decodes a small file in one call. The error is meant to follow the file's name:
 // "is compressed with gzip: ...".
-tl::expected<DecodedText, std::string> DecodeText(std::string_view bytes);
+std::expected<DecodedText, std::string> DecodeText(std::string_view bytes);
 
 // The rest of this file has the steps of DecodeText(), for files that are read in chunks.
 
@@ -34,7 +34,7 @@ struct DetectedEncoding {
 };
 
 // `head` is the start of the file. The error has the same form as that of DecodeText().
-tl::expected<DetectedEncoding, std::string> DetectEncoding(std::string_view head);
+std::expected<DetectedEncoding, std::string> DetectEncoding(std::string_view head);
 
 struct Compression {
   std::size_t magic_offset;

@@ -13,14 +13,13 @@ using std::chrono::milliseconds;
 
 Parsed<milliseconds> ParseTtl(const std::string& text) {
   if (text == "forever") return milliseconds(0);
-  return ParseDuration(text, milliseconds(1), std::chrono::hours(24 * 365 * 10)).map([](auto time) {
-    return std::chrono::ceil<milliseconds>(time);
-  });
+  return ParseDuration(text, milliseconds(1), std::chrono::hours(24 * 365 * 10))
+      .transform([](auto time) { return std::chrono::ceil<milliseconds>(time); });
 }
 
 Parsed<milliseconds> ParseLeaseTtl(const std::string& text) {
   return ParseDuration(text, input_limits::kMinLeaseTtl, input_limits::kMaxLeaseTtl)
-      .map([](auto time) { return std::chrono::ceil<milliseconds>(time); });
+      .transform([](auto time) { return std::chrono::ceil<milliseconds>(time); });
 }
 
 Parsed<std::uint64_t> ParseLeaseId(std::string_view text) {
@@ -31,9 +30,9 @@ Parsed<std::uint64_t> ParseLeaseId(std::string_view text) {
   const char* const last = digits.data() + digits.size();
   const auto [end, error] = std::from_chars(digits.data(), last, id, hexadecimal ? 16 : 10);
   if (error == std::errc() && end == last && id != 0) return id;
-  return tl::make_unexpected(Quoted(text) +
-                             " is not a lease id: expected a positive 64-bit number, in decimal "
-                             "or in hexadecimal after 0x");
+  return std::unexpected(Quoted(text) +
+                         " is not a lease id: expected a positive 64-bit number, in decimal "
+                         "or in hexadecimal after 0x");
 }
 
 Parsed<std::uint64_t> ParseLeaseIdOrZero(std::string_view text) {
@@ -70,13 +69,13 @@ Parsed<Token> ParseWatchFrom(std::string_view text) {
   if (const auto index = ParseInteger<std::uint64_t>(whole)) return Token{.index = *index};
   const Result<Token> token = ParseToken(text);
   if (token) return *token;
-  return tl::make_unexpected(Quoted(whole) + " is neither an index nor a token");
+  return std::unexpected(Quoted(whole) + " is neither an index nor a token");
 }
 
 Parsed<std::uint64_t> ParseRevision(std::string_view text) {
   const Parsed<Token> token = ParseWatchFrom(text);
-  if (!token) return tl::make_unexpected(token.error());
-  if (token->index == 0) return tl::make_unexpected(std::string("revisions start at 1"));
+  if (!token) return std::unexpected(token.error());
+  if (token->index == 0) return std::unexpected(std::string("revisions start at 1"));
   return token->index;
 }
 
@@ -87,7 +86,7 @@ Parsed<Relation> ParseRelation(std::string_view text) {
   if (text == "<=") return Relation::kLessOrEqual;
   if (text == ">") return Relation::kGreater;
   if (text == ">=") return Relation::kGreaterOrEqual;
-  return tl::make_unexpected(Quoted(text) + " is not one of =, !=, <, <=, >, >=");
+  return std::unexpected(Quoted(text) + " is not one of =, !=, <, <=, >, >=");
 }
 
 }  // namespace quorate

@@ -83,8 +83,8 @@ Parsed<SortBy> ParseSortBy(std::string_view text) {
   if (text == "index") return SortBy::kRevision;
   if (text == "version") return SortBy::kVersion;
   if (text == "create-revision" || text == "create_revision") return SortBy::kCreateRevision;
-  return tl::make_unexpected(Quoted(text) +
-                             " is not one of key, value, index, version and create-revision");
+  return std::unexpected(Quoted(text) +
+                         " is not one of key, value, index, version and create-revision");
 }
 
 void AddTransactionResults(Json& json, const RangeTransaction& transaction,

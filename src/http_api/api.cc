@@ -38,7 +38,7 @@ struct RouteMatch {
 };
 
 // The error is the 404 or 405 reply.
-tl::expected<RouteMatch, HttpReply> FindRoute(const HttpRequest& request) {
+std::expected<RouteMatch, HttpReply> FindRoute(const HttpRequest& request) {
   const std::string_view method = request.method == "HEAD" ? "GET" : request.method;
   const std::string_view path = request.path();
   std::string allowed;
@@ -48,26 +48,25 @@ tl::expected<RouteMatch, HttpReply> FindRoute(const HttpRequest& request) {
     if (route.method == method) return RouteMatch{&route, *key};
     allowed.append(allowed.empty() ? "" : ", ").append(route.method);
   }
-  if (allowed.empty()) return tl::make_unexpected(NotFound());
+  if (allowed.empty()) return std::unexpected(NotFound());
   HttpReply reply =
       gateway::ErrorReply(405, "NO_SUCH_METHOD", "method not allowed. Allowed methods: " + allowed);
   reply.headers.emplace_back("Allow", allowed);
-  return tl::make_unexpected(std::move(reply));
+  return std::unexpected(std::move(reply));
 }
 
 // Finds the route, and fills in the key and the parameters. The error is the reply.
-tl::expected<const Route*, HttpReply> ParseTarget(Exchange& exchange) {
+std::expected<const Route*, HttpReply> ParseTarget(Exchange& exchange) {
   const HttpRequest& request = exchange.request;
   auto found = FindRoute(request);
-  if (!found) return tl::make_unexpected(std::move(found.error()));
+  if (!found) return std::unexpected(std::move(found.error()));
   const std::string_view target = request.target;
   const std::string_view query = target.substr(std::min(request.path().size() + 1, target.size()));
   auto parameters = ParseParameters(query, found->route->parameters);
-  if (!parameters)
-    return tl::make_unexpected(gateway::ErrorReply(400, "INVALID", parameters.error()));
+  if (!parameters) return std::unexpected(gateway::ErrorReply(400, "INVALID", parameters.error()));
   auto key = DecodePercent(found->key);
   if (!key) {
-    return tl::make_unexpected(gateway::ErrorReply(
+    return std::unexpected(gateway::ErrorReply(
         400, "INVALID", "the key has a % that is not followed by two hexadecimal digits"));
   }
   exchange.parameters = *std::move(parameters);
@@ -102,7 +101,7 @@ HttpApi::HttpApi(boost::asio::io_context& loop, std::uint64_t node_id, const Opt
 Validation<HttpReply> HttpApi::ValidateCaller(const HttpRequest& request) const {
   const auto valid = gateway::ValidateAccess(request, access_rules_);
   if (valid) return {};
-  return tl::make_unexpected(gateway::ErrorReply(403, "FORBIDDEN", valid.error()));
+  return std::unexpected(gateway::ErrorReply(403, "FORBIDDEN", valid.error()));
 }
 
 void HttpApi::ChargeToUser(const HttpRequest& request) const {

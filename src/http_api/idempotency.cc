@@ -32,7 +32,7 @@ Parsed<std::string> ParseIdempotencyKey(const HttpRequest& request) {
   if (request.HeaderCount(header) == 1 && !key.empty() && key.size() <= kMaxBytes) {
     return key;
   }
-  return tl::make_unexpected("a write takes one Idempotency-Key of 1 to 255 bytes, such as a UUID");
+  return std::unexpected("a write takes one Idempotency-Key of 1 to 255 bytes, such as a UUID");
 }
 
 // The other errors may come before the log, and so prove nothing about the key.

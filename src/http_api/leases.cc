@@ -41,7 +41,8 @@ Parsed<LeaseGrant> ParseLeaseGrant(const Input& body) {
   }
   const LeaseGrant grant{.ttl = std::chrono::milliseconds(fields.Take(NumberIn(body, "ttl_ms"))),
                          .id = fields.LeaseId("lease")};
-  return fields.Finish(grant).map_error([](const std::string& what) { return "the body " + what; });
+  return fields.Finish(grant).transform_error(
+      [](const std::string& what) { return "the body " + what; });
 }
 
 }  // namespace

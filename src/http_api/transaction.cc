@@ -49,7 +49,7 @@ Parsed<Compare> ParseKeyCompare(const Input& object) {
                                : Compare::Missing(*std::move(key));
   }
   if (object.contains("number")) {
-    return NumberIn(object, "number").map([&](std::int64_t number) {
+    return NumberIn(object, "number").transform([&](std::int64_t number) {
       return Compare::Number(*key, *relation, number);
     });
   }
@@ -58,7 +58,7 @@ Parsed<Compare> ParseKeyCompare(const Input& object) {
     const std::uint64_t index = fields.Natural("index");
     return fields.Finish(Compare::Revision(*std::move(key), *relation, index));
   }
-  return BytesIn(object, "value").map([&](const std::string& value) {
+  return BytesIn(object, "value").transform([&](const std::string& value) {
     return Compare::Value(*key, *relation, value);
   });
 }
@@ -145,7 +145,8 @@ Parsed<RangeOperation> ParseOperation(const Input& object, std::size_t depth) {
   }
   const auto plain = ValidateChangeFields(object);
   if (plain) {
-    return ParseChange(object).map([](const Change& change) -> RangeOperation { return change; });
+    return ParseChange(object).transform(
+        [](const Change& change) -> RangeOperation { return change; });
   }
   const auto kind = KindIn(object);
   if (kind == Change::Kind::kPut) return ParseRangePut(object);

@@ -39,14 +39,14 @@ bool ChargeAnyReader(memory::Charge& charge, const std::vector<WatchHub::Reader>
 }
 
 // The error is final if the page can never fit.
-tl::unexpected<Error> NoRoomForEvents(const memory::Account& account, std::size_t bytes) {
+std::unexpected<Error> NoRoomForEvents(const memory::Account& account, std::size_t bytes) {
   if (bytes > account.BudgetFor(memory::Budget::kEventPage)) {
-    return tl::make_unexpected(internal::MakeError(
+    return std::unexpected(internal::MakeError(
         ErrorCode::kTooLarge, ErrorClass::kFinal,
         "the events of one write exceed this node's memory for clients (--memory). Read the range "
         "again, and watch from the index of that read"));
   }
-  return tl::make_unexpected(internal::MakeError(
+  return std::unexpected(internal::MakeError(
       ErrorCode::kOverloaded, ErrorClass::kNotExecuted,
       "this node holds too many events that other readers have not received (--memory)"));
 }
@@ -91,14 +91,14 @@ Result<std::shared_ptr<WatchHub>> HubFor(gateway::UserClient& user, std::uint32_
   HttpLoad& load = user.load();
   if (watch_quota != 0 && user.usage->event_streams > 1 && !user.memory().HasSpareRoom()) {
     load.CountRejection(HttpLoad::Limit::kMemory);
-    return tl::make_unexpected(internal::MakeError(
+    return std::unexpected(internal::MakeError(
         ErrorCode::kTooMany, ErrorClass::kNotExecuted,
         "this node has no memory for a further connection to the cluster. Use another node, or "
         "raise --memory"));
   }
   if (load.watch_hubs.total() >= load.max_clients) {
     load.CountRejection(HttpLoad::Limit::kStreams);
-    return tl::make_unexpected(internal::MakeError(
+    return std::unexpected(internal::MakeError(
         ErrorCode::kTooMany, ErrorClass::kNotExecuted,
         "event streams have reached their limit of " + std::to_string(load.max_clients) +
             " connections to the cluster. Use another node, or raise --max-connections",
@@ -118,7 +118,7 @@ void FindWatchHub(gateway::UserClient& user,
       [weak = user.weak_from_this(), done = std::move(done)](const Result<Access>& access) {
         const auto asker = weak.lock();
         if (asker == nullptr) return;
-        if (!access) return done(tl::make_unexpected(access.error()));
+        if (!access) return done(std::unexpected(access.error()));
         const auto pooled = asker->successor();
         done(HubFor(pooled != nullptr ? *pooled : *asker, WatchQuotaOf(*access)));
       });
@@ -202,14 +202,14 @@ bool WatchHub::IsOverQuota(const Error& error) const {
 // A page that does not fit is dropped. Its streams keep their position and ask for it again.
 Result<EventBatch> WatchHub::Format(const Result<ChangePage>& page,
                                     const std::vector<Reader>& readers, memory::Charge charge) {
-  if (!page) return tl::make_unexpected(page.error());
+  if (!page) return std::unexpected(page.error());
   EventBatch batch{.next = page->next, .certificate = page->certificate};
   if (BytesOfChanges(page->changes) <= kSmallPageBytes) {
     batch.text = ChangeEvents(*page) + CompleteEvent(*page);
     if (batch.text.size() <= kSmallPageBytes || page->changes.empty()) return batch;
   }
   auto events = FormatLarge(*page, readers, std::move(charge));
-  if (!events) return tl::make_unexpected(std::move(events.error()));
+  if (!events) return std::unexpected(std::move(events.error()));
   batch.shared = *std::move(events);
   batch.text = CompleteEvent(*page);
   return batch;

@@ -16,7 +16,7 @@ std::string PathOf(int file) {
   return "/proc/self/fd/" + std::to_string(file);
 }
 
-tl::unexpected<Error> FailWithErrno(const std::string& what) {
+std::unexpected<Error> FailWithErrno(const std::string& what) {
   return Fail(ErrorCode::kIo, what + ": " + std::generic_category().message(errno));
 }
 

@@ -52,7 +52,7 @@ class Reader {
   bool failed_ = false;
 };
 
-tl::unexpected<Error> Damaged(const std::string& what) {
+std::unexpected<Error> Damaged(const std::string& what) {
   return Fail(ErrorCode::kCorrupt,
               "the snapshot manifest is corrupt: " + what + ". Take or fetch another snapshot");
 }

@@ -46,7 +46,7 @@ ErrorCode CodeOf(int error) {
   }
 }
 
-tl::unexpected<Error> FailErrno(const std::string& what, const std::string& path) {
+std::unexpected<Error> FailErrno(const std::string& what, const std::string& path) {
   const int error = errno;
   const bool inodes = error == ENOSPC && LacksInodesFor(path);
   const std::string cause = inodes ? kNoInodesText : std::generic_category().message(error);

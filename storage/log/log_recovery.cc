@@ -22,7 +22,7 @@ class Recovery {
     QUORATE_RETURN_IF_ERROR(scan_.Run());
     QUORATE_RETURN_IF_ERROR(ValidateVersion());
     QUORATE_SITUATION_IF("log-corrupt", scan_.damage().has_value());
-    if (scan_.damage()) return tl::make_unexpected(scan_.DamageError());
+    if (scan_.damage()) return std::unexpected(scan_.DamageError());
     for (const SpareName name : {SpareName::kPrepared, SpareName::kRecycled}) {
       QUORATE_RETURN_IF_ERROR(RemoveSpare(files_, directory_, name));
     }

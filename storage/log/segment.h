@@ -87,10 +87,10 @@ Status RemoveSpare(FileSystem& files, const std::string& directory, SpareName na
 
 // Forwards an error that trying again does not mend, so that nobody waits for room.
 template <typename T>
-tl::unexpected<Error> NotForWantOfSpace(const Result<T>& failed) {
+std::unexpected<Error> NotForWantOfSpace(const Result<T>& failed) {
   Error error = failed.error();
   if (error.code == ErrorCode::kNoSpace) error.code = ErrorCode::kIo;
-  return tl::make_unexpected(std::move(error));
+  return std::unexpected(std::move(error));
 }
 
 }  // namespace quorate::storage

@@ -17,7 +17,7 @@ Result<std::vector<std::string>> ListNames(const Result<std::unique_ptr<Cursor>>
 
 }  // namespace
 
-tl::unexpected<Error> FailRecordAt(const Cursor& cursor) {
+std::unexpected<Error> FailRecordAt(const Cursor& cursor) {
   const Status status = cursor.status();
   return status ? FailForm() : Forward(status);
 }

@@ -53,7 +53,7 @@ class Cursor {
 };
 
 // The error for a cursor whose stored() is no valid record.
-tl::unexpected<Error> FailRecordAt(const Cursor& cursor);
+std::unexpected<Error> FailRecordAt(const Cursor& cursor);
 
 // All ranges are [first, last), where an empty `last` means no upper bound.
 class ReadableState {

@@ -91,7 +91,7 @@ std::optional<Record> DecodeRecord(std::string_view stored, bool with_value) {
   return record;
 }
 
-tl::unexpected<Error> FailForm() {
+std::unexpected<Error> FailForm() {
   ++malformed_records;
   return Fail(ErrorCode::kCorrupt, "the database holds a record of unknown form; check the disk");
 }

@@ -98,6 +98,6 @@ std::optional<RecordHead> TakeRecordHead(std::string_view& stored);
 std::optional<Record> DecodeRecord(std::string_view stored, bool with_value = true);
 
 // The error for a record or a row that no release writes.
-tl::unexpected<Error> FailForm();
+std::unexpected<Error> FailForm();
 
 }  // namespace quorate::storage

@@ -33,7 +33,7 @@ static_assert(std::is_same_v<decltype(quorate::ChangePage::trouble), std::string
 [[maybe_unused]] bool WaitForToken(const quorate::Mirror& mirror, const quorate::Token& token) {
   try {
     return mirror.WaitFor(token, std::chrono::seconds(1)).value() == token;
-  } catch (const tl::bad_expected_access<quorate::Error>& thrown) {
+  } catch (const std::bad_expected_access<quorate::Error>& thrown) {
     return thrown.error().detail == thrown.what();
   }
 }

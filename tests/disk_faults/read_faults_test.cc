@@ -40,13 +40,13 @@ class ReadFaults : public SampleDatabase {
 TEST_F(ReadFaults, Gets) {
   for (const char* key : {"k101", "k104", "k135", "k146"}) {
     Check([&] {
-      return db_->Get(key, StateMachine::Cost::kMayReadDisk).map([&](const auto& got) {
+      return db_->Get(key, StateMachine::Cost::kMayReadDisk).transform([&](const auto& got) {
         Add(got->record);
       });
     });
-    Check([&] { return view_->Get(key).map([&](const auto& record) { Add(record); }); });
+    Check([&] { return view_->Get(key).transform([&](const auto& record) { Add(record); }); });
     Check([&] {
-      return GetAsOf(*view_, key, kPast).map([&](const auto& past) { Add(past.record); });
+      return GetAsOf(*view_, key, kPast).transform([&](const auto& past) { Add(past.record); });
     });
   }
 }
@@ -108,7 +108,7 @@ TEST_F(ReadFaults, Watches) {
       wire::WatchPage page;
       return FillDurablePage(empty, *view_, {"k120", last, true, SkippedChanges()}, kPast,
                              view_->at().index, page)
-          .map([&](const WatchProgress& at) {
+          .transform([&](const WatchProgress& at) {
             out_ = page.SerializeAsString() + std::to_string(at.next);
           });
     });
@@ -122,7 +122,7 @@ TEST_F(ReadFaults, Leases) {
     request.set_with_keys(true);
     Check([&] {
       wire::LeasePage page;
-      return ReadLeasePage(*view_, {request}, page).map([&](Outcome) {
+      return ReadLeasePage(*view_, {request}, page).transform([&](Outcome) {
         out_ = page.SerializeAsString();
       });
     });

@@ -76,7 +76,7 @@ class Surroundings : public server::Http2Handler, public server::Http2Socket {
 
   void DescribeCaller(HttpRequest& request) const override { request.user = "user"; }
   Validation<const char*> ValidateAccess(const HttpRequest& request) override {
-    if (request.target == "/denied") return tl::make_unexpected("denied");
+    if (request.target == "/denied") return std::unexpected("denied");
     return {};
   }
   void Wake() override {}

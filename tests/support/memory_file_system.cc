@@ -15,7 +15,7 @@ bool IsBelow(const std::string& path, const std::string& directory) {
          path[directory.size()] == '/';
 }
 
-tl::unexpected<Error> Dying() {
+std::unexpected<Error> Dying() {
   return Fail(ErrorCode::kIo, "the disk is gone");
 }
 

@@ -64,8 +64,8 @@ Parsed<std::pair<std::uint64_t, std::uint64_t>> ParseSeeds(std::string_view text
   const auto first = is_range ? ParseNumber<std::uint32_t>(text.substr(0, dots)) : 1;
   const auto last = ParseNumber<std::uint32_t>(is_range ? text.substr(dots + 2) : text);
   if (first && last && *first >= 1 && *first <= *last) return std::pair(*first, *last);
-  return tl::make_unexpected(Quoted(text) +
-                             " is neither a number of seeds nor a range such as 21..200");
+  return std::unexpected(Quoted(text) +
+                         " is neither a number of seeds nor a range such as 21..200");
 }
 
 std::string NamesOfKinds(bool with_shapes) {
@@ -83,8 +83,7 @@ Parsed<FaultCounts> ParseKinds(std::string_view text) {
   for (const std::string_view name : SplitList(text)) {
     const std::optional<FaultKind> kind = testing::internal::FaultKindNamed(name);
     if (!kind)
-      return tl::make_unexpected(Quoted(name) + " is not one of " +
-                                 NamesOfKinds(/*with_shapes=*/true));
+      return std::unexpected(Quoted(name) + " is not one of " + NamesOfKinds(/*with_shapes=*/true));
     named[*kind] = 1;
   }
   return named;
@@ -92,15 +91,15 @@ Parsed<FaultCounts> ParseKinds(std::string_view text) {
 
 Parsed<std::vector<Fault>> ParseFaults(std::string_view text) {
   if (auto faults = testing::internal::ParseReplay(text)) return *std::move(faults);
-  return tl::make_unexpected(Quoted(text) + " is not a fault: copy the command from a failed test");
+  return std::unexpected(Quoted(text) + " is not a fault: copy the command from a failed test");
 }
 
 // The node has no access control, so other machines must not reach it.
 Parsed<std::uint16_t> ParseLoopbackPort(std::string_view text) {
   const Parsed<HostPort> address = ParseHostPort(text);
-  if (!address) return tl::make_unexpected(address.error());
+  if (!address) return std::unexpected(address.error());
   if (address->host == "127.0.0.1" || address->host == "localhost") return address->port;
-  return tl::make_unexpected(Quoted(text) + " is not on the loopback address 127.0.0.1");
+  return std::unexpected(Quoted(text) + " is not on the loopback address 127.0.0.1");
 }
 
 template <typename Parse>

@@ -45,15 +45,15 @@ Parsed<CertificateRequest> ParseMemberHosts(const std::string& text, std::uint64
   member.id_from_position = begin == 0;
   if (begin > 0) {
     const auto id = ParseInteger<std::uint64_t>(text.substr(0, begin - 1), 1);
-    if (!id) return tl::make_unexpected(id.error());
+    if (!id) return std::unexpected(id.error());
     member.role.member = *id;
   }
   while (begin <= text.size()) {
     const std::size_t end = std::min(text.find('+', begin), text.size());
     std::string host = text.substr(begin, end - begin);
     if (!IsHost(host))
-      return tl::make_unexpected(Quoted(text) +
-                                 " is not a host name or IP address (do not include a port)");
+      return std::unexpected(Quoted(text) +
+                             " is not a host name or IP address (do not include a port)");
     member.hosts.push_back(std::move(host));
     begin = end + 1;
   }
@@ -65,12 +65,12 @@ Parsed<CertificateRequests> ParseCertificateRequests(const CertsCreateArguments&
   CertificateRequests requests;
   for (const std::string& text : arguments.hosts) {
     auto member = ParseMemberHosts(text, requests.size() + 1);
-    if (!member) return tl::make_unexpected("--hosts: " + member.error());
+    if (!member) return std::unexpected("--hosts: " + member.error());
     requests.push_back(*std::move(member));
   }
   for (const std::string& name : arguments.clients) {
     if (!tls::IsValidName(name) || name.starts_with("member") || name == "authority") {
-      return tl::make_unexpected(
+      return std::unexpected(
           "--clients: " + Quoted(name) +
           " is not a valid client name: use at most 64 letters, digits, '.', '-' and "
           "'_'. 'authority' and names that start with 'member' are reserved");
@@ -132,11 +132,11 @@ class CertificateIssuer {
     const auto& old = existing_.at(request.name());
     const std::string advice =
         ". To issue a new certificate, delete the file and list all of its names";
-    if (!old) return tl::make_unexpected(old.error() + advice);
+    if (!old) return std::unexpected(old.error() + advice);
     if (old->identity && !arguments_.cluster.empty() &&
         old->identity->cluster != arguments_.cluster) {
-      return tl::make_unexpected("--cluster: " + PathOf(request.name()) + " belongs to cluster " +
-                                 Quoted(old->identity->cluster) + advice);
+      return std::unexpected("--cluster: " + PathOf(request.name()) + " belongs to cluster " +
+                             Quoted(old->identity->cluster) + advice);
     }
     return request.id_from_position ? ValidatePosition(request, *old) : Validation<>();
   }
@@ -148,10 +148,10 @@ class CertificateIssuer {
     if (std::ranges::count(old.hosts, host) > 0) return {};
     for (const auto& [name, other] : existing_) {
       if (!other || !other->identity || std::ranges::count(other->hosts, host) == 0) continue;
-      return tl::make_unexpected("--hosts: " + Quoted(host) + " is in " + PathOf(name) +
-                                 ", but its position selects " + request.name() +
-                                 ". Give the member's id, as in " +
-                                 std::to_string(other->identity->member).append("=").append(host));
+      return std::unexpected("--hosts: " + Quoted(host) + " is in " + PathOf(name) +
+                             ", but its position selects " + request.name() +
+                             ". Give the member's id, as in " +
+                             std::to_string(other->identity->member).append("=").append(host));
     }
     return {};
   }
@@ -168,7 +168,7 @@ class CertificateIssuer {
     const std::chrono::days validity(arguments_.days);
     const auto written = renewal ? authority_.Renew(name, role, request.hosts, validity)
                                  : authority_.Issue(name, role, WithLocalHosts(request), validity);
-    if (!written) return tl::make_unexpected(written.error());
+    if (!written) return std::unexpected(written.error());
     std::printf("%s, %s.key: %s, valid for %d days\n", PathOf(name).c_str(), name.c_str(),
                 role.ToString().c_str(), arguments_.days);
     return {};

@@ -41,7 +41,7 @@ Parsed<std::string> ReadRecordText(const std::string& path) {
     in.read(chunk.data(), static_cast<std::streamsize>(chunk.size()));
     text.append(chunk.data(), static_cast<std::size_t>(in.gcount()));
   }
-  if (!in.eof()) return tl::make_unexpected(DescribeErrno(path));
+  if (!in.eof()) return std::unexpected(DescribeErrno(path));
   return text;
 }
 
@@ -57,7 +57,7 @@ IssuedCertificates::IssuedCertificates(const std::string& directory)
 Parsed<IssuedCertificates> IssuedCertificates::Read(const std::string& directory) {
   IssuedCertificates record(directory);
   const auto text = ReadRecordText(record.path_);
-  if (!text) return tl::make_unexpected(text.error());
+  if (!text) return std::unexpected(text.error());
   std::istringstream in(*text);
   std::string line;
   for (std::size_t number = 1; std::getline(in, line); ++number) {
@@ -66,8 +66,8 @@ Parsed<IssuedCertificates> IssuedCertificates::Read(const std::string& directory
     const std::size_t space = line.find(' ');
     const std::string serial = line.substr(0, space);
     if (space == std::string::npos || !IsHexadecimalSerial(serial)) {
-      return tl::make_unexpected(record.path_ + ": line " + std::to_string(number) +
-                                 " is not a serial number and a name. Restore or correct the file");
+      return std::unexpected(record.path_ + ": line " + std::to_string(number) +
+                             " is not a serial number and a name. Restore or correct the file");
     }
     record.serials_[Unescape(line.substr(space + 1))].insert(serial);
   }

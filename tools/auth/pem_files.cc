@@ -33,16 +33,15 @@ std::string DescribeErrno(const std::string& path) {
 }
 
 Parsed<PemFile> OpenPemFile(const std::string& path) {
-  if (const auto valid = ValidatePemInput(path); !valid) return tl::make_unexpected(valid.error());
+  if (const auto valid = ValidatePemInput(path); !valid) return std::unexpected(valid.error());
   PemFile file(std::fopen(KeepPemFile(path).c_str(), "re"));
-  if (!file) return tl::make_unexpected(DescribeErrno(path));
+  if (!file) return std::unexpected(DescribeErrno(path));
   return file;
 }
 
 Parsed<tls::CertificateFile> ReadCertificates(const std::string& path) {
-  return tls::ReadCertificateFile(KeepPemFile(path)).map_error([&path](const std::string& reason) {
-    return path + ": " + reason;
-  });
+  return tls::ReadCertificateFile(KeepPemFile(path))
+      .transform_error([&path](const std::string& reason) { return path + ": " + reason; });
 }
 
 void PrintUnusableParts(const std::string& path, const tls::CertificateFile& file) {

@@ -32,13 +32,13 @@ Result<NodeReport> ChooseSessionNode(Client& client, const Settings& settings) {
     Error error;
     error.code = ErrorCode::kCannotConnect;
     error.detail = "node " + std::to_string(settings.node) + " is not known. See `quorate status`";
-    return tl::make_unexpected(error);
+    return std::unexpected(error);
   }
   const NodeReport& best = *std::ranges::max_element(nodes, {}, [](const NodeReport& node) {
     return node.status ? std::tuple(true, node.status->term, node.status->role == "leader")
                        : std::tuple(false, std::uint64_t{0}, false);
   });
-  if (!best.status) return tl::make_unexpected(best.status.error());
+  if (!best.status) return std::unexpected(best.status.error());
   return best;
 }
 

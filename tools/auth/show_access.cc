@@ -98,7 +98,7 @@ Result<Access> ReadFreshAccess(const Settings& settings) {
   Client client(settings.client_options());
   if (settings.node != 0) return client.ReadAccess({.node = settings.node});
   const Result<HistoryPage> read = client.ReadHistory();  // needs no permission for any key
-  if (!read) return tl::make_unexpected(read.error());
+  if (!read) return std::unexpected(read.error());
   return client.ReadAccess({.node = read->certificate.node});
 }
 

@@ -60,8 +60,7 @@ Parsed<Grant> ParseGrant(const std::string& text) {
   const std::size_t colon = text.find(':');
   std::optional<Grant> grant = ParsePermissions(std::string_view(text).substr(0, colon));
   if (!grant || colon == std::string::npos) {
-    return tl::make_unexpected(Quoted(text) +
-                               " is not PERMISSIONS:PREFIX, such as read,write:shop/");
+    return std::unexpected(Quoted(text) + " is not PERMISSIONS:PREFIX, such as read,write:shop/");
   }
   grant->prefix = Unescape(std::string_view(text).substr(colon + 1));
   return *grant;
@@ -137,7 +136,7 @@ Result<WriteReply> ChangeCurrentAccess(const Settings& settings,
   std::map<std::uint64_t, int> conflicts;  // by the index of the policy
   while (true) {
     const auto current = client.ReadAccess({.node = settings.node});
-    if (!current) return tl::make_unexpected(current.error());
+    if (!current) return std::unexpected(current.error());
     AccessChange change = plan(*current);
     change.based_on = *current;
     auto result = client.ChangeAccess(change, {.node = settings.node});

@@ -113,7 +113,7 @@ ExitCode Snapshot(const Settings& settings) {
     const ExitCode code = PrintTaken(
         settings, nodes[i].id,
         nodes[i].status ? replies[i].get()
-                        : Result<SnapshotTaken>(tl::make_unexpected(nodes[i].status.error())));
+                        : Result<SnapshotTaken>(std::unexpected(nodes[i].status.error())));
     if (worst == kExitOk) worst = code;
   }
   return worst;
@@ -131,7 +131,7 @@ struct BackupArguments {
 };
 
 Validation<> ValidateBackupArguments(const BackupArguments& arguments) {
-  const auto invalid = [](const char* text) { return tl::make_unexpected(std::string(text)); };
+  const auto invalid = [](const char* text) { return std::unexpected(std::string(text)); };
   if (arguments.file.empty() && arguments.directory.empty()) {
     return invalid("a file or --dir is required, as in `quorate backup monday.backup`");
   }
@@ -153,19 +153,19 @@ struct Failure {
   bool of_node = false;          // another attempt may succeed
 };
 
-tl::unexpected<Failure> Refused(const Error& error) {
-  return tl::make_unexpected(Failure{ToExitCode(error), error.detail, error,
+std::unexpected<Failure> Refused(const Error& error) {
+  return std::unexpected(Failure{ToExitCode(error), error.detail, error,
                                      /*of_node=*/error.code != ErrorCode::kDenied});
 }
 
-tl::unexpected<Failure> Failed(const storage::Error& error, bool of_node = false) {
+std::unexpected<Failure> Failed(const storage::Error& error, bool of_node = false) {
   const bool usage = error.code == storage::ErrorCode::kExists;
-  return tl::make_unexpected(
+  return std::unexpected(
       Failure{usage ? kExitUsage : kExitOther, error.message, std::nullopt, of_node});
 }
 
-tl::unexpected<Failure> Nonsense(const std::string& text) {
-  return tl::make_unexpected(Failure{kExitOther, text, std::nullopt, /*of_node=*/true});
+std::unexpected<Failure> Nonsense(const std::string& text) {
+  return std::unexpected(Failure{kExitOther, text, std::nullopt, /*of_node=*/true});
 }
 
 // The files of a snapshot in pieces, in the order of a backup. The pieces of rows never end.
@@ -234,14 +234,14 @@ class Backup {
 
  private:
   // The backup's size, once it has its name.
-  tl::expected<std::uint64_t, Failure> Write() {
+  std::expected<std::uint64_t, Failure> Write() {
     // Before a node is put to work for it.
     if (const auto claimed = ClaimTarget(); !claimed) return Failed(claimed.error());
     source_.emplace(client_, settings_, interrupt_);
     std::optional<Failure> first;  // the best member's failure says most
     for (;;) {
       const Result<std::uint64_t> node = source_->Next();
-      if (!node) return first ? tl::make_unexpected(*first) : Refused(node.error());
+      if (!node) return first ? std::unexpected(*first) : Refused(node.error());
       auto written = WriteFrom(*node);
       if (written || !written.error().of_node || streamed_ || interrupt_.raised()) return written;
       if (!first) first = written.error();
@@ -249,21 +249,21 @@ class Backup {
     }
   }
 
-  tl::expected<std::uint64_t, Failure> WriteFrom(std::uint64_t node) {
+  std::expected<std::uint64_t, Failure> WriteFrom(std::uint64_t node) {
     auto taken = source_->Await(client_.AsyncTakeStorageSnapshot(
         OptionsFor(settings_, node, kSnapshotTimeout, arguments_.behind_is_fine),
         boost::asio::use_future));
     if (!taken) return Refused(Compared(taken.error()));
     taken_ = *taken;
     if (const auto fetched = FetchManifest(); !fetched) {
-      return tl::make_unexpected(fetched.error());
+      return std::unexpected(fetched.error());
     }
     if (const auto named = NameFile(); !named) return Failed(named.error());
     streamed_ = arguments_.to_stdout;
     auto file = BackupFile::Create(*files_, path_, arguments_.force, manifest_);
     if (!file) return Failed(file.error());
     if (const auto fetched = FetchFiles(**file); !fetched) {
-      return tl::make_unexpected(fetched.error());
+      return std::unexpected(fetched.error());
     }
     if (const auto finished = (*file)->Finish(); !finished) {
       return Failed(finished.error(), finished.error().code == storage::ErrorCode::kCorrupt);
@@ -332,7 +332,7 @@ class Backup {
     return refusal;
   }
 
-  tl::expected<void, Failure> FetchManifest() {
+  std::expected<void, Failure> FetchManifest() {
     if (taken_.manifest_bytes > storage::kMaxManifestBytes) {
       return Nonsense("the node reports a manifest of " + std::to_string(taken_.manifest_bytes) +
                       " bytes, which exceeds the limit");
@@ -357,7 +357,7 @@ class Backup {
     return {};
   }
 
-  tl::expected<void, Failure> FetchFiles(BackupFile& file) {
+  std::expected<void, Failure> FetchFiles(BackupFile& file) {
     struct Asked {
       std::size_t bytes = 0;
       std::chrono::steady_clock::time_point at;

@@ -43,7 +43,7 @@ class StdoutFile final : public storage::File {
   storage::Result<std::uint64_t> Size() const override { return bytes_; }
 
  private:
-  static tl::unexpected<storage::Error> Failed(const std::string& what) {
+  static std::unexpected<storage::Error> Failed(const std::string& what) {
     return storage::Fail(storage::ErrorCode::kIo,
                          what + ": " + std::generic_category().message(errno));
   }
@@ -223,7 +223,7 @@ storage::Status BackupFile::Finish() {
 }
 
 storage::Status BackupFile::Explain(const storage::Error& error) const {
-  if (error.code != storage::ErrorCode::kNoSpace) return tl::make_unexpected(error);
+  if (error.code != storage::ErrorCode::kNoSpace) return std::unexpected(error);
   return storage::Fail(storage::ErrorCode::kNoSpace,
                        "the disk of " + path_ + " is full: the backup needs " +
                            std::to_string(bytes_) + " bytes, and " + std::to_string(offset_) +

@@ -58,7 +58,7 @@ Result<std::uint64_t> BackupSource::Next() {
     // Repeating a wrong password would lock the user out.
     const bool rejected = ranked.empty() && std::ranges::any_of(nodes, RejectsThisClient);
     if (rejected || interrupt_.raised() || Clock::now() + kPauseBetweenRounds >= deadline_) {
-      return tl::make_unexpected(DescribeNoSource(nodes));
+      return std::unexpected(DescribeNoSource(nodes));
     }
     std::this_thread::sleep_for(kPauseBetweenRounds);
     tried_.clear();

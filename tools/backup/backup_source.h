@@ -38,7 +38,7 @@ class BackupSource {
   Result<T> Await(std::future<Result<T>> reply) {
     failing_since_.reset();
     while (reply.wait_for(kCheckInterval) != std::future_status::ready) {
-      if (std::optional<Error> error = Check()) return tl::make_unexpected(*std::move(error));
+      if (std::optional<Error> error = Check()) return std::unexpected(*std::move(error));
     }
     return reply.get();
   }

@@ -19,7 +19,7 @@ Result<NodeStatus> ReadCurrentStatus(Client& client, const Settings& settings) {
   options.node = settings.node;
   // No lease follows the largest ID, so this strong read needs no permission on keys.
   const Result<LeasePage> page = client.ListLeases(UINT64_MAX, options);
-  if (!page) return tl::make_unexpected(page.error());
+  if (!page) return std::unexpected(page.error());
   const std::vector<Member> members = client.Members();
   const auto answered = std::ranges::find(members, page->certificate.node, &Member::id);
   return client.Status(answered != members.end() ? answered->address : settings.endpoints.front());

@@ -30,7 +30,7 @@ class DirectoryLock final : public storage::FileLock {
   const int descriptor_;
 };
 
-tl::unexpected<storage::Error> UnusableDirectory(const std::string& path) {
+std::unexpected<storage::Error> UnusableDirectory(const std::string& path) {
   const std::string reason = std::generic_category().message(errno);
   return storage::Fail(storage::ErrorCode::kIo,
                        "cannot store backups in " + path + ": " + reason +

@@ -491,7 +491,7 @@ void AddDataOptions(Syntax bench, BenchArguments& arguments) {
   bench.Option("--value-size", arguments.workload.value_bytes, "Set the value size in bytes")
       .Transform(
           [](const std::string& text) {
-            return ParseSize(text, 0, 1 << 20).map([](auto bytes) {
+            return ParseSize(text, 0, 1 << 20).transform([](auto bytes) {
               return std::to_string(bytes);
             });
           },

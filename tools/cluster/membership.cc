@@ -223,9 +223,9 @@ Command AddAdd(Syntax member, const Arguments& arguments) {
       .Transform(
           [](const std::string& text) -> Parsed<std::string> {
             const auto members = ParseMembers(text);
-            if (!members) return tl::make_unexpected(members.error());
+            if (!members) return std::unexpected(members.error());
             if (members->size() == 1) return FormatMembers(*members);
-            return tl::make_unexpected(std::string("add one member at a time"));
+            return std::unexpected(std::string("add one member at a time"));
           },
           "ID=HOST:PORT")
       .Required()
@@ -281,7 +281,9 @@ Command AddMove(Syntax member, const Arguments& arguments) {
   AddId(move, *arguments);
   move.Option("address", arguments->address, "New address at which the other members reach it")
       .Transform(
-          [](const std::string& text) { return ParseHostPort(text).map(&HostPort::ToString); },
+          [](const std::string& text) {
+            return ParseHostPort(text).transform(&HostPort::ToString);
+          },
           "HOST:PORT")
       .Required()
       .NotInConfig();

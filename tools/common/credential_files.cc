@@ -21,7 +21,7 @@ std::string KeepPemFile(const std::string& path) {
 }
 
 Validation<> ValidatePemInput(const std::string& path) {
-  return tls::ValidatePemSize(KeepPemFile(path)).map_error([&](const std::string& reason) {
+  return tls::ValidatePemSize(KeepPemFile(path)).transform_error([&](const std::string& reason) {
     return path + ": " + reason;
   });
 }

@@ -96,7 +96,7 @@ std::vector<NodeReport> AskBootstrapped(Client& client, const Settings& settings
     const std::string& reason = report.status->not_ready_reason;
     error.detail = "node " + std::to_string(report.id) + " is not ready: " +
                    (reason.empty() ? "it does not know its cluster yet" : reason);
-    report.status = tl::make_unexpected(std::move(error));
+    report.status = std::unexpected(std::move(error));
   }
   return reports;
 }

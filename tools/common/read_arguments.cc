@@ -39,7 +39,7 @@ Result<ReadOptions> ReadArguments::OptionsWithSla(const Settings& settings) cons
     asked = {.token = asked.token, .on_unmet = asked.on_unmet, .as_of = asked.as_of};
   }
   if (overrides && !program.OnCommandLine("get.on-unmet")) asked.on_unmet = OnUnmet::kWait;
-  return internal::CombineSla(result.sla, asked).map([&](const Sla&) { return result; });
+  return internal::CombineSla(result.sla, asked).transform([&](const Sla&) { return result; });
 }
 
 void AddLevelOptions(Syntax command, ReadArguments& arguments, ReadLevels levels) {

@@ -41,7 +41,7 @@ Parsed<std::string> FindFileToReplace(const std::string& path) {
     const std::filesystem::path target = std::filesystem::canonical(path, error);
     if (!error) return target.string();
   }
-  return tl::make_unexpected(path + " is not a regular file or a link to one");
+  return std::unexpected(path + " is not a regular file or a link to one");
 }
 
 void InheritPermissions(const std::string& path, const std::string& replacement) {

@@ -112,7 +112,7 @@ void AddGlobalOptions(Syntax app, Settings& settings) {
       .Transform(
           [](const std::string& text) -> Parsed<std::string> {
             if (ClusterId::Parse(Trimmed(text))) return std::string(Trimmed(text));
-            return tl::make_unexpected(Quoted(text) + " is not a valid cluster id");
+            return std::unexpected(Quoted(text) + " is not a valid cluster id");
           },
           "ID")
       .Environment("QUORATE_CLUSTER_ID")

@@ -1,6 +1,6 @@
 # The parsers are a library of their own, so that they can be fuzzed without the client and RocksDB.
 quorate_library(quorate_etcd_reader bolt_reader.cc etcd_file.cc wal_reader.cc)
-target_link_libraries(quorate_etcd_reader PUBLIC quorate_base quorate_etcd_stored tl::expected)
+target_link_libraries(quorate_etcd_reader PUBLIC quorate_base quorate_etcd_stored)
 
 quorate_library(quorate_conversion access_rows.cc convert.cc derived_id.cc input.cc missing_writes.cc request_survey.cc state_writer.cc survey.cc
                 v2_keys.cc)

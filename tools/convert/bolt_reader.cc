@@ -45,7 +45,7 @@ Result<Meta> ReadSecondMeta(const storage::File& file, const Meta& first) {
   return Meta{};
 }
 
-tl::unexpected<storage::Error> DamagedPage(std::uint64_t id, const std::string& what) {
+std::unexpected<storage::Error> DamagedPage(std::uint64_t id, const std::string& what) {
   return Damaged((id == 0 ? "an inline bucket " : "page " + std::to_string(id) + " ") + what);
 }
 

@@ -13,7 +13,7 @@ using storage::Forward;
 using storage::Result;
 using storage::Status;
 
-inline tl::unexpected<storage::Error> Damaged(const std::string& what) {
+inline std::unexpected<storage::Error> Damaged(const std::string& what) {
   return Fail(ErrorCode::kCorrupt, "etcd's data is damaged: " + what +
                                        ". Use another snapshot, or the data of another member");
 }

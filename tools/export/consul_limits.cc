@@ -62,20 +62,20 @@ bool HasUnprintable(std::string_view text) {
 
 Validation<> ValidateForConsul(std::string_view key, std::string_view value) {
   if (FindInvalidUtf8(key) != std::string_view::npos) {
-    return tl::make_unexpected("this format requires valid UTF-8");
+    return std::unexpected("this format requires valid UTF-8");
   }
-  if (key.starts_with('/')) return tl::make_unexpected("Consul rejects keys that start with /");
+  if (key.starts_with('/')) return std::unexpected("Consul rejects keys that start with /");
   // The key becomes the path of a URL, which Consul normalises.
   const std::string path = "/" + std::string(key) + (key.ends_with('/') ? "" : "/");
   for (const char* segment : {"//", "/./", "/../"}) {
     if (path.find(segment) == std::string::npos) continue;
-    return tl::make_unexpected("Consul rejects keys with //, or with . or .. as a path segment");
+    return std::unexpected("Consul rejects keys with //, or with . or .. as a path segment");
   }
   if (HasUnprintable(key)) {
-    return tl::make_unexpected("Consul rejects keys with control or invisible characters");
+    return std::unexpected("Consul rejects keys with control or invisible characters");
   }
   if (value.size() > kMaxConsulValueBytes) {
-    return tl::make_unexpected("Consul rejects values larger than 512 KiB by default");
+    return std::unexpected("Consul rejects values larger than 512 KiB by default");
   }
   return {};
 }

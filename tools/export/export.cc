@@ -166,7 +166,7 @@ Result<void> ExportPage(ScanPage& page, const ExportArguments& arguments,
   const bool keeps_ttl = FindExportFormat(arguments.format).keeps_ttl;
   const bool exports_leases = ExportsLeases(arguments);
   const Result<LeaseTimes> leases = exports_leases ? read_leases(page) : Result<LeaseTimes>();
-  if (!leases) return tl::make_unexpected(leases.error());
+  if (!leases) return std::unexpected(leases.error());
   for (Item& item : page.items) {
     if (exports_leases && item.lease != 0) {
       ExportLeasedItem(item, *leases, writer, summary);
@@ -187,7 +187,7 @@ Result<ScanPage> ExportPages(Reader& reader, const LeaseReader& read_leases,
   const auto writer = FindExportFormat(arguments.format).make(std::cout);
   while (page) {
     const Result<void> exported = ExportPage(*page, arguments, read_leases, *writer, summary);
-    if (!exported) page = tl::make_unexpected(exported.error());
+    if (!exported) page = std::unexpected(exported.error());
     if (!page || !std::cout || !reader.more()) break;
     page = reader.Next();
   }
@@ -205,7 +205,7 @@ ExitCode ExportAll(const Settings& settings, const ExportArguments& arguments) {
     const ReadOptions options{.level = AtLeast(keys.token), .node = settings.node};
     LeaseTimes times;
     const Result<void> read = ReadLeaseTimes(reader.client(), keys, options, times);
-    if (!read) return tl::make_unexpected(read.error());
+    if (!read) return std::unexpected(read.error());
     return times;
   };
   ExportSummary summary;

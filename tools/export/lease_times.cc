@@ -43,7 +43,7 @@ Result<void> ReadLeaseTimes(Client& client, const ScanPage& page, const ReadOpti
       }
     }
     if (!error) return {};
-    if (times.size() == known) return tl::make_unexpected(*std::move(error));
+    if (times.size() == known) return std::unexpected(*std::move(error));
   }
 }
 

@@ -49,11 +49,11 @@ Result<void> SalvageReader::ChooseNode() {
                           ? std::ranges::find(reports, settings_.node, &NodeReport::id)
                           : std::ranges::max_element(reports, {}, RankAsSource);
   if (source == reports.end()) {
-    return tl::make_unexpected(internal::MakeError(
+    return std::unexpected(internal::MakeError(
         ErrorCode::kUnknownNode, ErrorClass::kFinal,
         "no reachable node knows the address of node " + std::to_string(settings_.node)));
   }
-  if (!source->status) return tl::make_unexpected(source->status.error());
+  if (!source->status) return std::unexpected(source->status.error());
   node_ = source->id;
   address_ = source->address;
   for (const NodeReport& report : reports) {
@@ -68,19 +68,19 @@ Result<void> SalvageReader::ChooseNode() {
 Result<ScanPage> SalvageReader::Next() {
   if (address_.empty()) {
     if (auto valid = internal::ValidateRange(range_); !valid) {
-      return tl::make_unexpected(std::move(*valid.error()));
+      return std::unexpected(std::move(*valid.error()));
     }
-    if (auto chosen = ChooseNode(); !chosen) return tl::make_unexpected(std::move(chosen.error()));
+    if (auto chosen = ChooseNode(); !chosen) return std::unexpected(std::move(chosen.error()));
   }
   const Result<std::string> document = client_.ReadDiagnostics(address_, std::exchange(next_, {}));
-  if (!document) return tl::make_unexpected(Explain(document.error()));
+  if (!document) return std::unexpected(Explain(document.error()));
   const std::string_view text = *document;
   const std::size_t end = text.find('\n');
   ScanPage page;
   if (end == std::string_view::npos || !ParseHeading(text.substr(0, end)) ||
       !internal::DecodeScanPage(text.substr(end + 1), page)) {
-    return tl::make_unexpected(internal::MakeError(ErrorCode::kProtocol, ErrorClass::kFinal,
-                                                   "the node sent a malformed page"));
+    return std::unexpected(internal::MakeError(ErrorCode::kProtocol, ErrorClass::kFinal,
+                                               "the node sent a malformed page"));
   }
   return page;
 }

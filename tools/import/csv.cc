@@ -215,17 +215,17 @@ bool DiffersFromBase64(const Row& row, std::size_t plain, std::size_t encoded,
 // The error is the reason to skip the row.
 Parsed<Record> ConvertRow(const Row& row, const Layout& layout) {
   if (WidthOf(row) > layout.columns) {
-    return tl::make_unexpected("more cells than columns: check for an unquoted " +
-                               NameOf(layout.separator) + " inside a cell");
+    return std::unexpected("more cells than columns: check for an unquoted " +
+                           NameOf(layout.separator) + " inside a cell");
   }
   auto key = CellOf(row, layout.key, layout.key_base64);
   auto value = CellOf(row, layout.value, layout.value_base64);
   if (!key || !value) {
-    return tl::make_unexpected("the value is missing, or a base64 column is invalid");
+    return std::unexpected("the value is missing, or a base64 column is invalid");
   }
   if (DiffersFromBase64(row, layout.key, layout.key_base64, *key) ||
       DiffersFromBase64(row, layout.value, layout.value_base64, *value)) {
-    return tl::make_unexpected("a cell differs from its base64 column: clear the outdated one");
+    return std::unexpected("a cell differs from its base64 column: clear the outdated one");
   }
   return Record{.key = *std::move(key), .value = *std::move(value)};
 }

@@ -13,7 +13,7 @@
 namespace quorate::tools {
 namespace {
 
-using Detection = tl::expected<DetectedFormat, std::string>;
+using Detection = std::expected<DetectedFormat, std::string>;
 using HeadLines = std::vector<std::string_view>;
 using HeadRecords = std::vector<std::pair<std::string, std::string>>;
 
@@ -177,7 +177,7 @@ DetectedFormat PropertiesDetected() {
 }
 
 Detection Undetectable(std::string_view reason) {
-  return tl::make_unexpected(std::string(reason));
+  return std::unexpected(std::string(reason));
 }
 
 // Tells .env files from properties by their content. Returns nullopt if the input is neither.
@@ -276,10 +276,10 @@ Validation<> ValidateWholeInput(std::string_view text) {
   const bool blank = text.find_first_not_of(" \t\r\n") == std::string_view::npos;
   // An export without records may have Windows line ends.
   if (blank && !text.ends_with(kJsonWithoutRecords) && !text.ends_with(" \t \r\n")) {
-    return tl::make_unexpected("is empty: check whether the command that produced it failed");
+    return std::unexpected("is empty: check whether the command that produced it failed");
   }
   if (StartsFirstLineOfExport(text) && !text.ends_with('\n')) {
-    return tl::make_unexpected("is truncated within the first line of an export");
+    return std::unexpected("is truncated within the first line of an export");
   }
   return {};
 }

@@ -1,9 +1,9 @@
 // Chooses the format of an import from the file's name and its first lines.
 #pragma once
 
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "client/common/validation.h"
 #include "tools/import/format.h"
@@ -21,8 +21,8 @@ Validation<> ValidateWholeInput(std::string_view text);
 
 // `path` is "-" for stdin. The error says why the input is ambiguous or unsupported, and is phrased
 // to follow the file name.
-tl::expected<DetectedFormat, std::string> DetectFormat(const Source::Head& head,
-                                                       std::string_view path,
-                                                       const FormatOptions& options);
+std::expected<DetectedFormat, std::string> DetectFormat(const Source::Head& head,
+                                                        std::string_view path,
+                                                        const FormatOptions& options);
 
 }  // namespace quorate::tools

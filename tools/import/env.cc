@@ -84,13 +84,13 @@ Parsed<EnvValue> ReadEnvValue(std::string_view text, Source& source) {
   std::string line;
   for (TakeQuotedText(text, quote, value); text.empty(); TakeQuotedText(text, quote, value)) {
     if (value.text.size() > RecordSink::kMaxValueBytes || !source.ReadLine(line)) {
-      return tl::make_unexpected("a quote is not closed, or its value is larger than 1.5 MiB");
+      return std::unexpected("a quote is not closed, or its value is larger than 1.5 MiB");
     }
     value.text += '\n';
     text = line;
   }
   if (IsBlankOrComment(text.substr(1))) return value;
-  return tl::make_unexpected(
+  return std::unexpected(
       "unexpected text after a closing quote: check for an unclosed quote, or write a quote inside "
       "the value with a backslash");
 }

@@ -137,19 +137,19 @@ bool IsEncodingFailure(const JsonStreamReader& reader) {
 // The first object shows whether the input has keys and values at all.
 Validation<> ValidateFirstObject(const JsonLayout& layout, bool may_be_error) {
   if (may_be_error && layout.shape == JsonShape::kMembers && IsErrorResponse(layout.first)) {
-    return tl::make_unexpected("the input looks like an error response, with the fields " +
-                               MemberNames(layout.first) +
-                               ". Check the command that produced it, or use --format json to "
-                               "import the fields as keys");
+    return std::unexpected("the input looks like an error response, with the fields " +
+                           MemberNames(layout.first) +
+                           ". Check the command that produced it, or use --format json to "
+                           "import the fields as keys");
   }
   if (layout.shape != JsonShape::kObjects || layout.first.members.empty() ||
       DialectOf(layout.first) != nullptr) {
     return {};
   }
-  return tl::make_unexpected("the objects need key and value fields, but have " +
-                             MemberNames(layout.first) +
-                             ". Select the fields with jq -c '.[] | {key: .NAME, value: .NAME}'. "
-                             "If the field names are the keys, extract the object with jq '.[0]'");
+  return std::unexpected("the objects need key and value fields, but have " +
+                         MemberNames(layout.first) +
+                         ". Select the fields with jq -c '.[] | {key: .NAME, value: .NAME}'. "
+                         "If the field names are the keys, extract the object with jq '.[0]'");
 }
 
 // Whether the input that would be read as a map begins with a record that lacks its key or value.

@@ -39,25 +39,25 @@ bool HasSpreadsheetQuotes(std::string_view key, std::string_view value) {
 Validation<> ValidateUnambiguous(std::string_view key, std::string_view value, bool from_scan) {
   const std::size_t invalid_at = std::min(FindInvalidUtf8(key), FindInvalidUtf8(value));
   if (invalid_at != std::string_view::npos) {
-    return tl::make_unexpected("not UTF-8; " + std::string(kInvalidUtf8Hint) +
-                               ". Use --format lines to import the bytes unchanged");
+    return std::unexpected("not UTF-8; " + std::string(kInvalidUtf8Hint) +
+                           ". Use --format lines to import the bytes unchanged");
   }
   for (const std::string_view field : {key, value}) {
     const std::string_view invalid_escape = FindInvalidEscape(field);
     if (!invalid_escape.empty()) {
-      return tl::make_unexpected(
+      return std::unexpected(
           "'" + Escape(invalid_escape) +
           "' is not a valid escape: use --format tsv if backslashes are literal, or --format lines "
           "if \\t, \\n, \\\\ and \\xNN are escapes");
     }
   }
   if (!from_scan && HasSpreadsheetQuotes(key, value)) {
-    return tl::make_unexpected(
+    return std::unexpected(
         "ambiguous quotes: use --format tsv if they are spreadsheet quoting, or --format lines if "
         "they are part of the data");
   }
   if (value.find('\t') != std::string_view::npos) {
-    return tl::make_unexpected(
+    return std::unexpected(
         "more than one tab: use --format tsv with a header that names the key and value columns, "
         "or --format lines if the value is the rest of the line");
   }

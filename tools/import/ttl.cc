@@ -14,7 +14,7 @@ namespace quorate::tools {
 Parsed<std::chrono::milliseconds> ParseRecordTtl(std::string_view ttl_ms) {
   const std::optional<double> ms = JsonValue{.text = std::string(ttl_ms)}.AsNumber();
   if (!ms || std::chrono::duration<double, std::milli>(*ms) > kLongestTtl) {
-    return tl::make_unexpected("\"ttl_ms\" must be a number of milliseconds, at most ten years");
+    return std::unexpected("\"ttl_ms\" must be a number of milliseconds, at most ten years");
   }
   return std::chrono::milliseconds(std::llround(std::ceil(std::max(*ms, 0.0))));
 }

@@ -39,7 +39,7 @@ struct Settings {
   std::uint64_t limit = 100;
 };
 
-tl::unexpected<storage::Error> NotThere(const std::string& path, const std::string& what) {
+std::unexpected<storage::Error> NotThere(const std::string& path, const std::string& what) {
   return storage::Fail(ErrorCode::kNotFound, path + " is not " + what);
 }
 

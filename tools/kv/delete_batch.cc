@@ -25,7 +25,7 @@ DeletedBatch DeleteBefore(Client& client, const Range& range, const std::string&
   transaction.Then(RangeDelete{.keys = Range{range.first, resume.empty() ? range.last : resume},
                                .return_previous = true});
   Result<RangeTransactionReply> reply = client.ExecuteRange(transaction, options);
-  if (!reply) return {.reply = tl::make_unexpected(std::move(reply.error()))};
+  if (!reply) return {.reply = std::unexpected(std::move(reply.error()))};
   RangeResult& result = reply->results.at(0);
   return {
       .reply = DeleteRangeReply{.deleted = result.count, .resume = resume, .write = reply->write},
@@ -40,7 +40,7 @@ DeletedBatch DeleteAndReturnBatch(Client& client, const Range& range, std::uint3
     // A page is limited in bytes too, so its values nearly always fit in the reply.
     Result<ScanPage> page =
         client.Scan(range, {.page_items = max_keys, .node = options.node, .single_page = true});
-    if (!page) return {.reply = tl::make_unexpected(std::move(page.error()))};
+    if (!page) return {.reply = std::unexpected(std::move(page.error()))};
     DeletedBatch batch = DeleteBefore(client, range, page->resume, options);
     if (batch.reply) return batch;
     const Error& error = batch.reply.error();
@@ -64,14 +64,14 @@ DeletedBatch DeleteAndReturnAll(Client& client, const Range& range, const WriteO
   do {
     Result<ScanPage> page =
         client.Scan(rest, {.page_items = kPageItems, .node = options.node, .single_page = true});
-    if (!page) return {.reply = tl::make_unexpected(std::move(page.error()))};
+    if (!page) return {.reply = std::unexpected(std::move(page.error()))};
     for (const Item& item : page->items) {
       bytes += item.key.size() + item.value.size() + input_limits::kResultBytesPerRecord;
     }
     if (bytes > kMaxCountedBytes) {
-      return {.reply = tl::make_unexpected(internal::MakeError(
-                  ErrorCode::kTooLarge, ErrorClass::kFinal, "the records exceed one reply", bytes,
-                  input_limits::kMaxRangeResultBytes))};
+      return {.reply = std::unexpected(internal::MakeError(ErrorCode::kTooLarge, ErrorClass::kFinal,
+                                                           "the records exceed one reply", bytes,
+                                                           input_limits::kMaxRangeResultBytes))};
     }
     std::ranges::move(page->items, std::back_inserter(items));
     rest.first = std::move(page->resume);

@@ -217,7 +217,7 @@ Result<HistoryPage> ListLaterVersions(Client& client, const VersionQuery& query,
   if (!page) return page;
   const std::uint64_t floor = page->status.floor;
   if (floor > std::max(first.status.floor, query.after)) {
-    return tl::make_unexpected(internal::MakeError(
+    return std::unexpected(internal::MakeError(
         ErrorCode::kCompacted, ErrorClass::kFinal,
         "the history was compacted while it was listed, so the output is incomplete: list it again",
         floor, query.after));

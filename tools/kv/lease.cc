@@ -188,8 +188,9 @@ Command MakeLeaseCommand(Syntax syntax, void (*declare)(Syntax, LeaseArguments&)
 
 void DeclareLeaseGrant(Syntax grant, LeaseArguments& arguments) {
   grant.Option("ttl", arguments.ttl, "Time until the lease expires unless it is renewed")
-      .Transform([](const std::string& text) { return ParseLeaseTtl(text).map(FormatDuration); },
-                 "DURATION")
+      .Transform(
+          [](const std::string& text) { return ParseLeaseTtl(text).transform(FormatDuration); },
+          "DURATION")
       .Required()
       .NotInConfig();
   AddLeaseOption(grant, "--id", arguments.id, "Use this id instead of a generated one");

@@ -133,7 +133,7 @@ ExitCode CommandLock::RunCommand() {
   return interrupt_.raised() ? kExitInterrupted : static_cast<ExitCode>(*status);
 }
 
-tl::expected<int, ExitCode> CommandLock::SuperviseCommand() {
+std::expected<int, ExitCode> CommandLock::SuperviseCommand() {
   const std::string token = std::to_string(fencing_token());
   if (settings_.verbose)
     PrintError("holding " + Escape(arguments_.name) + ", fencing token " + token);
@@ -141,7 +141,7 @@ tl::expected<int, ExitCode> CommandLock::SuperviseCommand() {
   SupervisedCommand command(interrupt_, arguments_.command, "QUORATE_FENCING_TOKEN", token);
   if (!command.started()) {
     PrintError("cannot start a process");
-    return tl::make_unexpected(kExitOther);
+    return std::unexpected(kExitOther);
   }
   command.SetDeadline([&] { return deadline.ExpiryIsNear(); });
   bool lost = false;
@@ -155,7 +155,7 @@ tl::expected<int, ExitCode> CommandLock::SuperviseCommand() {
   if (lost) PrintError(LostMessage() + ", terminating the command");
   const int status = command.ExitStatus();
   if (status == 127) PrintError("cannot run " + arguments_.command.front());
-  if (lost) return tl::make_unexpected(kExitRefused);
+  if (lost) return std::unexpected(kExitRefused);
   return status;
 }
 

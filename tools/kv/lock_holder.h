@@ -48,7 +48,7 @@ class CommandLock {
   std::string Describe(const LockHolder& holder) const;
   std::string LostMessage() const;
   // Returns the command's exit status, unless it did not start or the lock was lost.
-  tl::expected<int, ExitCode> SuperviseCommand();
+  std::expected<int, ExitCode> SuperviseCommand();
   void StopCommand(SupervisedCommand& command, LockDeadline& deadline);
   void Release();
 

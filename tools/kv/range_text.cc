@@ -81,10 +81,10 @@ class LineOptions {
   template <typename T>
   Parsed<T> Finish(T result) {
     if (!values_.empty()) {
-      return tl::make_unexpected("unknown option " + Quoted(values_.begin()->first) +
-                                 ". Supported options:" + known_);
+      return std::unexpected("unknown option " + Quoted(values_.begin()->first) +
+                             ". Supported options:" + known_);
     }
-    if (!problem_.empty()) return tl::make_unexpected(problem_);
+    if (!problem_.empty()) return std::unexpected(problem_);
     return result;
   }
 
@@ -154,12 +154,12 @@ constexpr std::array<CompareForm, 7> kCompareForms = {{
 Parsed<Relation> ParseRelationOf(const CompareForm& form, const std::string& word) {
   if (form.target != RangeCompare::Target::kUnchangedSince) return ParseRelation(word);
   if (word == "since") return Relation::kEqual;
-  return tl::make_unexpected(std::string("expected unchanged KEYS since INDEX"));
+  return std::unexpected(std::string("expected unchanged KEYS since INDEX"));
 }
 
 Parsed<RangeOperation> ParsePutOptions(TransactionLine line) {
   if (auto valid = ValidateDataWords(line.first(3)); !valid) {
-    return tl::make_unexpected(valid.error());
+    return std::unexpected(valid.error());
   }
   RangePut put{.key = line[1].text, .value = line[2].text};
   const bool has_ttl = !line[3].is_option();
@@ -167,7 +167,7 @@ Parsed<RangeOperation> ParsePutOptions(TransactionLine line) {
   std::optional<std::chrono::milliseconds> ttl;
   if (has_ttl) {
     const auto parsed = ParseTtl(line[3].text);
-    if (!parsed) return tl::make_unexpected(parsed.error());
+    if (!parsed) return std::unexpected(parsed.error());
     ttl = *parsed;
   } else {
     options.Read("--ttl", ParseTtl, ttl);
@@ -222,31 +222,31 @@ Parsed<RangeOperation> ParseGetOptions(TransactionLine line) {
 Validation<> ValidateDataWords(std::span<const TransactionWord> words) {
   for (const TransactionWord& word : words) {
     if (!word.is_option() || std::ranges::count(kLineOptionNames, word.text) == 0) continue;
-    return tl::make_unexpected("the option " + word.text +
-                               " stands in the place of a key or value. Add the missing word, or "
-                               "write \"" +
-                               word.text + "\" in quotes if it is data");
+    return std::unexpected("the option " + word.text +
+                           " stands in the place of a key or value. Add the missing word, or "
+                           "write \"" +
+                           word.text + "\" in quotes if it is data");
   }
   return {};
 }
 
 Parsed<RangeCompare> ParseRangeCompare(TransactionLine line) {
   const std::string& what = line.front().text;
-  if (what == "exists") return ParseKeySelection(line.subspan(1)).map(RangeCompare::Exists);
-  if (what == "missing") return ParseKeySelection(line.subspan(1)).map(RangeCompare::Missing);
+  if (what == "exists") return ParseKeySelection(line.subspan(1)).transform(RangeCompare::Exists);
+  if (what == "missing") return ParseKeySelection(line.subspan(1)).transform(RangeCompare::Missing);
   const auto* const form = std::ranges::find(kCompareForms, what, &CompareForm::name);
   if (form == kCompareForms.end() || line.size() < 4) {
-    return tl::make_unexpected(std::string(kComparisonForms));
+    return std::unexpected(std::string(kComparisonForms));
   }
   const auto relation = ParseRelationOf(*form, line[line.size() - 2].text);
-  if (!relation) return tl::make_unexpected(relation.error());
+  if (!relation) return std::unexpected(relation.error());
   const auto keys = ParseKeySelection(line.subspan(1, line.size() - 3));
-  if (!keys) return tl::make_unexpected(keys.error());
+  if (!keys) return std::unexpected(keys.error());
   if (auto valid = ValidateDataWords(line.last(1)); !valid) {
-    return tl::make_unexpected(valid.error());
+    return std::unexpected(valid.error());
   }
   if (form->parse == nullptr) return RangeCompare::Value(*keys, *relation, line.back().text);
-  return form->parse(line.back().text).map([&](std::uint64_t number) {
+  return form->parse(line.back().text).transform([&](std::uint64_t number) {
     return RangeCompare{*keys, form->target, *relation, number};
   });
 }

@@ -28,8 +28,8 @@ Error InvalidTransaction(const std::string& what) {
   return error;
 }
 
-tl::unexpected<Error> Wrong(std::size_t line, const std::string& what) {
-  return tl::make_unexpected(InvalidTransaction("line " + std::to_string(line) + ": " + what));
+std::unexpected<Error> Wrong(std::size_t line, const std::string& what) {
+  return std::unexpected(InvalidTransaction("line " + std::to_string(line) + ": " + what));
 }
 
 // Where the quoted word that starts at the front ends; npos: nowhere. As in a shell, '...' holds
@@ -133,12 +133,12 @@ Result<Change> ParseChange(std::size_t line, const Words& words) {
   const std::string& what = words[0];
   if (words.size() == 3 && what == "put") return Change::Put(words[1], words[2]);
   if (words.size() == 4 && what == "put") {
-    return TtlIn(line, words[3]).map([&](auto ttl) {
+    return TtlIn(line, words[3]).transform([&](auto ttl) {
       return Change::Put(words[1], words[2]).Ttl(ttl);
     });
   }
   if (words.size() == 3 && what == "touch") {
-    return TtlIn(line, words[2]).map([&](auto ttl) { return Change::Touch(words[1], ttl); });
+    return TtlIn(line, words[2]).transform([&](auto ttl) { return Change::Touch(words[1], ttl); });
   }
   if (words.size() == 3 && what == "append") return Change::Append(words[1], words[2]);
   if (words.size() == 2 && what == "del") return Change::Delete(words[1]);
@@ -226,12 +226,12 @@ class TransactionBuilder {
   // A Compare and a Change convert to the parts of a range transaction.
   template <typename Part, typename RangePart>
   static Result<void> Append(Result<Part> part, std::vector<RangePart>& parts) {
-    if (!part) return tl::make_unexpected(std::move(part.error()));
+    if (!part) return std::unexpected(std::move(part.error()));
     parts.push_back(*std::move(part));
     return {};
   }
 
-  tl::unexpected<Error> TooManyParts(std::size_t line) const {
+  std::unexpected<Error> TooManyParts(std::size_t line) const {
     constexpr std::size_t kMost = input_limits::kMaxRangeTransactionParts;
     auto wrong =
         Wrong(line, "too many comparisons and operations: the limit is " + std::to_string(kMost));
@@ -279,7 +279,7 @@ Result<ParsedTransaction> ParseTransaction(std::string_view text) {
       return Wrong(line, "the line has more than " + std::to_string(kMaxLineWords) +
                              " words: quote a value that contains spaces");
     }
-    if (auto added = builder.Add(line, *words); !added) return tl::make_unexpected(added.error());
+    if (auto added = builder.Add(line, *words); !added) return std::unexpected(added.error());
   }
   return builder.Finish();
 }

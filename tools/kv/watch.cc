@@ -50,10 +50,10 @@ std::string FormatPosition(const WatchPosition& position) {
 Parsed<WatchPosition> ParsePosition(std::string_view text) {
   const std::size_t plus = text.find('+');
   const Parsed<Token> token = ParseWatchFrom(text.substr(0, plus));
-  if (!token) return tl::make_unexpected(token.error());
+  if (!token) return std::unexpected(token.error());
   if (plus == std::string_view::npos) return WatchPosition{.token = *token};
   const auto handled = ParseInteger<std::uint64_t>(std::string(text.substr(plus + 1)));
-  if (!handled) return tl::make_unexpected("a number of changes must follow the '+' of a position");
+  if (!handled) return std::unexpected("a number of changes must follow the '+' of a position");
   return WatchPosition{.token = *token, .handled = *handled};
 }
 
@@ -231,8 +231,9 @@ Command AddWatch(Syntax app) {
       .Option("--from", arguments->from,
               "Start after this index or token, or at the position that an earlier watch printed "
               "(default: now)")
-      .Transform([](const std::string& text) { return ParsePosition(text).map(FormatPosition); },
-                 "INDEX|TOKEN")
+      .Transform(
+          [](const std::string& text) { return ParsePosition(text).transform(FormatPosition); },
+          "INDEX|TOKEN")
       .NotInConfig();
   watch
       .Option(

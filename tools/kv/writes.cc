@@ -43,7 +43,7 @@ struct WriteArguments {
   }
 };
 
-tl::expected<std::string, ExitCode> ValueOf(const WriteArguments& arguments) {
+std::expected<std::string, ExitCode> ValueOf(const WriteArguments& arguments) {
   constexpr std::size_t kMostBytes = std::size_t{1} << 20;
   // Other programs read stdin for this value, so storing it would hide a mistake.
   if (arguments.bare_dash) {
@@ -51,11 +51,11 @@ tl::expected<std::string, ExitCode> ValueOf(const WriteArguments& arguments) {
         "the value - is ambiguous, so the key was not written.\n"
         "To read the value from stdin, replace the dash with --stdin.\n"
         "To store a dash, put -- before it.");
-    return tl::make_unexpected(kExitUsage);
+    return std::unexpected(kExitUsage);
   }
   if (!arguments.from_stdin) return arguments.value;
   std::optional<std::string> value = ReadStdin(kMostBytes);
-  if (!value) return tl::make_unexpected(kExitOther);
+  if (!value) return std::unexpected(kExitOther);
   return *std::move(value);
 }
 
@@ -71,7 +71,7 @@ void AddPrevious(const Settings& settings, const WriteArguments& arguments, Json
 }
 
 ExitCode Put(const Settings& settings, Interrupt& interrupt, const WriteArguments& arguments) {
-  const tl::expected<std::string, ExitCode> value = ValueOf(arguments);
+  const std::expected<std::string, ExitCode> value = ValueOf(arguments);
   if (!value) return value.error();
   ExplainInterruptedWrite(interrupt);
   Client client(settings.client_options());
@@ -104,7 +104,7 @@ ExitCode CompareAndSet(const Settings& settings, Interrupt& interrupt,
     PrintError("--expect-absent=false is not a condition: use --expect-index or --expect-value");
     return kExitUsage;
   }
-  const tl::expected<std::string, ExitCode> value = ValueOf(arguments);
+  const std::expected<std::string, ExitCode> value = ValueOf(arguments);
   if (!value) return value.error();
   ExplainInterruptedWrite(interrupt);
   Expectation expect = Absent{};
@@ -132,7 +132,7 @@ ExitCode Increment(const Settings& settings, Interrupt& interrupt,
 }
 
 ExitCode Append(const Settings& settings, Interrupt& interrupt, const WriteArguments& arguments) {
-  const tl::expected<std::string, ExitCode> value = ValueOf(arguments);
+  const std::expected<std::string, ExitCode> value = ValueOf(arguments);
   if (!value) return value.error();
   ExplainInterruptedWrite(interrupt);
   Client client(settings.client_options());
@@ -179,7 +179,7 @@ void AddValue(Syntax command, WriteArguments& arguments) {
 
 // "forever" becomes the empty string.
 Parsed<std::string> NormalizeTtl(const std::string& text) {
-  return ParseTtl(std::string(Trimmed(text))).map([](std::chrono::milliseconds ttl) {
+  return ParseTtl(std::string(Trimmed(text))).transform([](std::chrono::milliseconds ttl) {
     return ttl.count() == 0 ? std::string() : FormatDuration(ttl);
   });
 }
@@ -228,7 +228,7 @@ void ExplainInterruptedWrite(Interrupt& interrupt) {
 Argument AddLeaseOption(Syntax command, const std::string& name, std::uint64_t& id,
                         const std::string& description) {
   const auto in_decimal = [](const std::string& text) {
-    return ParseLeaseId(text).map([](std::uint64_t number) { return std::to_string(number); });
+    return ParseLeaseId(text).transform([](std::uint64_t number) { return std::to_string(number); });
   };
   return command.Option(name, id, description).Transform(in_decimal, "ID").NotInConfig();
 }
@@ -236,7 +236,7 @@ Argument AddLeaseOption(Syntax command, const std::string& name, std::uint64_t& 
 // An empty key usually comes from an unset shell variable, and would make the retry unsafe.
 void AddIdempotencyKeyOption(Syntax command, std::string& key) {
   const auto not_empty = [](const std::string& text) -> Parsed<std::string> {
-    if (text.empty()) return tl::make_unexpected("the key is empty");
+    if (text.empty()) return std::unexpected("the key is empty");
     return text;
   };
   command
@@ -341,7 +341,7 @@ Command AddIncrement(Syntax app) {
   incr.Option("by", arguments->by, "Amount to add, which may be negative")
       .Transform(
           [](const std::string& text) {
-            return ParseInteger<std::int64_t>(text).map([](auto by) { return std::to_string(by); });
+            return ParseInteger<std::int64_t>(text).transform([](auto by) { return std::to_string(by); });
           },
           "NUMBER")
       .ShowDefault()

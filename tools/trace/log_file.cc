@@ -20,14 +20,14 @@ namespace {
 
 constexpr std::size_t kLogBufferBytes = 64 << 10;  // far more than any line of quorated
 
-tl::unexpected<std::string> LogFileTooLarge(const std::string& path) {
-  return tl::make_unexpected(std::format(
+std::unexpected<std::string> LogFileTooLarge(const std::string& path) {
+  return std::unexpected(std::format(
       "{} is too large: a log file is limited to {} GiB. Pass only the lines of the incident", path,
       kMaxLogFileBytes >> 30));
 }
 
-tl::unexpected<std::string> LogFileNotCopied(const std::string& path) {
-  return tl::make_unexpected(
+std::unexpected<std::string> LogFileNotCopied(const std::string& path) {
+  return std::unexpected(
       std::format("{} cannot be copied to a temporary file: {}. Set TMPDIR to another directory",
                   path, std::generic_category().message(errno)));
 }
@@ -50,11 +50,11 @@ LogFile::LogFile(std::string path, Handle file, std::uint64_t size)
       size_(size),
       buffer_(std::min<std::uint64_t>(size, kLogBufferBytes)) {}
 
-tl::expected<LogFile, std::string> LogFile::Open(const std::string& path) {
+std::expected<LogFile, std::string> LogFile::Open(const std::string& path) {
   Handle file(std::fopen(path.c_str(), "r"));
   struct stat status{};
   if (file == nullptr || fstat(fileno(file.get()), &status) != 0) {
-    return tl::make_unexpected(path + " cannot be read: " + std::generic_category().message(errno));
+    return std::unexpected(path + " cannot be read: " + std::generic_category().message(errno));
   }
   if (!S_ISREG(status.st_mode)) return OpenCopy(path, file.get());
   const auto size = static_cast<std::uint64_t>(status.st_size);
@@ -62,7 +62,7 @@ tl::expected<LogFile, std::string> LogFile::Open(const std::string& path) {
   return LogFile(path, std::move(file), size);
 }
 
-tl::expected<LogFile, std::string> LogFile::OpenCopy(const std::string& path, std::FILE* source) {
+std::expected<LogFile, std::string> LogFile::OpenCopy(const std::string& path, std::FILE* source) {
   Handle copy(OpenTemporaryLogCopy());
   if (copy == nullptr) return LogFileNotCopied(path);
   const std::string zeros(kLogBufferBytes, '\0');
@@ -70,7 +70,7 @@ tl::expected<LogFile, std::string> LogFile::OpenCopy(const std::string& path, st
   std::uint64_t size = 0;
   while (std::feof(source) == 0) {
     const std::size_t count = std::fread(chunk.data(), 1, chunk.size(), source);
-    if (std::ferror(source) != 0) return tl::make_unexpected(path + " cannot be read");
+    if (std::ferror(source) != 0) return std::unexpected(path + " cannot be read");
     size += count;
     if (size > kMaxLogFileBytes) return LogFileTooLarge(path);
     // Zero bytes become a hole, which takes no space.

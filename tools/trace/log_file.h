@@ -4,11 +4,11 @@
 #include <cstddef>
 #include <cstdint>
 #include <cstdio>
+#include <expected>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <vector>
 
 namespace quorate::tools {
@@ -26,7 +26,7 @@ struct LogPiece {
 class LogFile {
  public:
   // A pipe is first copied to a temporary file. Whatever is appended to a file later is ignored.
-  static tl::expected<LogFile, std::string> Open(const std::string& path);
+  static std::expected<LogFile, std::string> Open(const std::string& path);
 
   // Returns nullopt at the end, or after a failure. The text is valid until the next call.
   std::optional<LogPiece> Next();
@@ -43,7 +43,7 @@ class LogFile {
   using Handle = std::unique_ptr<std::FILE, Closer>;
 
   LogFile(std::string path, Handle file, std::uint64_t size);
-  static tl::expected<LogFile, std::string> OpenCopy(const std::string& path, std::FILE* source);
+  static std::expected<LogFile, std::string> OpenCopy(const std::string& path, std::FILE* source);
   void Refill();
 
   std::string path_;

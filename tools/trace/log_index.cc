@@ -68,7 +68,7 @@ void AddLineToIndex(const LogPiece& piece, LogIndex& log) {
 
 }  // namespace
 
-tl::expected<LogIndex, std::string> IndexLog(LogFile& file) {
+std::expected<LogIndex, std::string> IndexLog(LogFile& file) {
   LogIndex log;
   Validation<> is_text;
   std::uint64_t line_number = 1;
@@ -78,9 +78,9 @@ tl::expected<LogIndex, std::string> IndexLog(LogFile& file) {
     is_text = ValidateNoZeroByte(piece->text, line_number);
     line_number += static_cast<std::uint64_t>(std::ranges::count(piece->text, '\n'));
   }
-  if (file.failed()) return tl::make_unexpected(file.path() + " cannot be read");
+  if (file.failed()) return std::unexpected(file.path() + " cannot be read");
   // A power failure or a rotation can leave zero bytes between the lines of a readable log.
-  if (!is_text && log.node == 0) return tl::make_unexpected(file.path() + " " + is_text.error());
+  if (!is_text && log.node == 0) return std::unexpected(file.path() + " " + is_text.error());
   return log;
 }
 

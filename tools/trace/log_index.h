@@ -3,10 +3,10 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <map>
 #include <optional>
 #include <string>
-#include <tl/expected.hpp>
 #include <vector>
 
 #include "tools/trace/log_file.h"
@@ -41,7 +41,7 @@ struct LogIndex {
 };
 
 // Reads the file to its end. The error is a complete message.
-tl::expected<LogIndex, std::string> IndexLog(LogFile& file);
+std::expected<LogIndex, std::string> IndexLog(LogFile& file);
 
 // Finds the runs of the lines with which rotated files begin, from the node's other files.
 void JoinRotatedLogs(std::vector<LogIndex>& logs);

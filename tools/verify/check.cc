@@ -115,7 +115,7 @@ Result<Check> RunCheck(Client& client, const Addresses& members, const StateRang
                        std::chrono::microseconds stall_timeout, StatusLine& status) {
   constexpr std::chrono::milliseconds kLongestPause{200};
   const Result<WriteReply> started = Start(client, range);
-  if (!started) return tl::make_unexpected(started.error());
+  if (!started) return std::unexpected(started.error());
   Collector collector(members, started->revision, stall_timeout);
   for (std::chrono::milliseconds pause{5}; !collector.done();
        pause = std::min(2 * pause, kLongestPause)) {

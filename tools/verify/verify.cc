@@ -20,7 +20,7 @@ constexpr int kMaxRangeChecks = 32;
 // An endpoint that answers is preferred to the address that the member advertises.
 Result<Addresses> FindMembers(Client& client, const Settings& settings) {
   const Result<MemberList> list = client.ListMembers();
-  if (!list) return tl::make_unexpected(list.error());
+  if (!list) return std::unexpected(list.error());
   Addresses members;
   for (const MemberInfo& member : list->members) members[member.id] = member.client_address;
   for (const NodeReport& node : AskEverybody(client, settings.endpoints)) {
@@ -71,11 +71,11 @@ Result<Verification> VerifyCluster(const Settings& settings,
   Client client(settings.client_options());
   StatusLine status(settings.verbose);
   Result<Addresses> members = FindMembers(client, settings);
-  if (!members) return tl::make_unexpected(members.error());
+  if (!members) return std::unexpected(members.error());
   Verification verification{.members = std::move(*members), .check = {}, .differences = {}};
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     Result<Check> check = RunCheck(client, verification.members, {}, stall_timeout, status);
-    if (!check) return tl::make_unexpected(check.error());
+    if (!check) return std::unexpected(check.error());
     verification.check = std::move(*check);
     if (!verification.check.skipped || !AllEqual(verification.check.digests)) break;
   }

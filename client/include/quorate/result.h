@@ -3,12 +3,11 @@
 
 #include <chrono>
 #include <cstdint>
-#include <exception>
+#include <expected>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 #include <utility>
 
 #include "quorate/printing.h"
@@ -156,15 +155,17 @@ struct Error {
 // One line for people and logs: "NO_LEADER: no leader is known; ... [request d0egz-1]".
 std::string ToString(const Error& error);
 
+// The reply to a call, or the reason why it failed. value() throws if it failed. The compiler warns
+// of a Result that is discarded; assign it to std::ignore if the outcome does not matter.
 template <typename T>
-using Result = tl::expected<T, Error>;
+using Result = std::expected<T, Error>;
 
 }  // namespace quorate
 
-// The exception of Result::value(). It has the interface of the primary template, but its message
-// is the error.
+// The exception of Result::value(). It has the interface and the base class of the primary
+// template, but what() returns ToString(error()).
 template <>
-class tl::bad_expected_access<quorate::Error> : public std::exception {
+class std::bad_expected_access<quorate::Error> : public std::bad_expected_access<void> {
  public:
   explicit bad_expected_access(quorate::Error failure)
       : error_(std::move(failure)), message_(quorate::ToString(error_)) {}

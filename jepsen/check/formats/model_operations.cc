@@ -91,18 +91,18 @@ std::string SuggestModel(const History& history) {
 
 }  // namespace
 
-tl::expected<void, std::string> ValidateOperations(const History& history) {
+std::expected<void, std::string> ValidateOperations(const History& history) {
   const auto* const own =
       std::find_if(kModelOperations.begin(), kModelOperations.end(),
                    [&](const auto& each) { return each.first == history.model; });
   const Operation* op = FirstUnsupported(history, own->first, own->second);
   if (op == nullptr) return {};
-  return tl::make_unexpected("the model " + std::string(Name(history.model)) +
-                             " does not support " + Called(history, *op) +
-                             (op->is_read() && op->has_result
-                                  ? ", which returned " + history.values.Show(op->result)
-                                  : "") +
-                             ": " + SuggestModel(history));
+  return std::unexpected("the model " + std::string(Name(history.model)) + " does not support " +
+                         Called(history, *op) +
+                         (op->is_read() && op->has_result
+                              ? ", which returned " + history.values.Show(op->result)
+                              : "") +
+                         ": " + SuggestModel(history));
 }
 
 }  // namespace quorate::check

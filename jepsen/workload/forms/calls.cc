@@ -19,7 +19,7 @@ constexpr double kInTransaction = 0.65;  // the share of single writes. Transact
 
 template <typename Reply>
 Result<GetReply> ReplyForKey(const Result<Reply>& reply, const std::string& key) {
-  if (!reply) return tl::make_unexpected(reply.error());
+  if (!reply) return std::unexpected(reply.error());
   GetReply got;
   got.certificate = reply->certificate;
   const auto item = std::ranges::find(reply->items, key, &Item::key);
@@ -83,7 +83,7 @@ CallForms::Call<WriteReply> CallForms::Apply(Change change, WriteOptions options
   Transaction transaction;
   transaction.Then(std::move(change));
   auto reply = co_await Execute(transaction, options);
-  if (!reply) co_return tl::make_unexpected(reply.error());
+  if (!reply) co_return std::unexpected(reply.error());
   reply->write.found = reply->results.front().found ? Found::kYes : Found::kNo;
   reply->write.number = std::strtoll(reply->results.front().value.c_str(), nullptr, 10);
   co_return reply->write;
@@ -104,7 +104,7 @@ CallForms::Call<WriteReply> CallForms::ApplyAlone(Change change, WriteOptions op
   if (!variety_.Of(0.4)) co_return co_await client_.AsyncDelete(change.key, options, use_awaitable);
   const Range range = Range::Key(change.key);
   auto reply = co_await client_.AsyncDeleteRange(range, 1, options, use_awaitable);
-  if (!reply) co_return tl::make_unexpected(reply.error());
+  if (!reply) co_return std::unexpected(reply.error());
   reply->write.found = reply->deleted > 0 ? Found::kYes : Found::kNo;
   co_return reply->write;
 }
@@ -120,8 +120,8 @@ CallForms::Call<WriteReply> CallForms::CompareAndSet(std::string key, Expectatio
   transaction.When(ComparisonFor(key, expect));
   transaction.Then(Change::Put(key, std::move(value))).Otherwise(Change::Get(key));
   const auto reply = co_await Execute(transaction, options);
-  if (!reply) co_return tl::make_unexpected(reply.error());
-  if (!reply->succeeded) co_return tl::make_unexpected(MismatchAt(reply->results.front().revision));
+  if (!reply) co_return std::unexpected(reply.error());
+  if (!reply->succeeded) co_return std::unexpected(MismatchAt(reply->results.front().revision));
   co_return reply->write;
 }
 
@@ -158,7 +158,7 @@ CallForms::Call<TransactionReply> CallForms::ExecuteRewritten(Transaction transa
     const std::uint64_t depth = variety_.Below(3);
     const RangeTransaction nested = Nested(variety_, transaction, depth);
     const auto ranges = co_await client_.AsyncExecuteRange(nested, options, use_awaitable);
-    if (!ranges) co_return tl::make_unexpected(ranges.error());
+    if (!ranges) co_return std::unexpected(ranges.error());
     reply = Flattened(*ranges, transaction, depth);
   } else {
     reply = co_await client_.AsyncExecute(transaction, options, use_awaitable);

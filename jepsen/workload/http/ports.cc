@@ -44,7 +44,7 @@ awaitable<Result<Reply>> Ports::Exchange(Port port, Request request,
   std::shared_ptr<Connection> connection = TakeIdle(route);
   if (!connection) connection = co_await Connect(port, timeout);
   if (!connection) {
-    co_return tl::make_unexpected(internal::MakeError(
+    co_return std::unexpected(internal::MakeError(
         ErrorCode::kCannotConnect, ErrorClass::kNotExecuted, "cannot connect to the HTTP port"));
   }
   connection->SetDeadline(timeout);
@@ -54,7 +54,7 @@ awaitable<Result<Reply>> Ports::Exchange(Port port, Request request,
   if (complete) complete = co_await connection->ReadBody(reply);
   if (!complete) {
     idle_.erase(route);  // After a power loss, the others are dead too.
-    co_return tl::make_unexpected(internal::MakeError(
+    co_return std::unexpected(internal::MakeError(
         connection->timed_out() ? ErrorCode::kDeadline : ErrorCode::kConnectionLost,
         request.method == "GET" ? ErrorClass::kNotExecuted : ErrorClass::kUnknown,
         "the HTTP port sent no complete reply"));

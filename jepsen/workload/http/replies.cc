@@ -103,7 +103,7 @@ Error ErrorOf(const Reply& reply) {
 }
 
 Result<GetReply> GetReplyOf(const Reply& reply) {
-  if (!IsAnswer(reply)) return tl::make_unexpected(ErrorOf(reply));
+  if (!IsAnswer(reply)) return std::unexpected(ErrorOf(reply));
   GetReply got;
   got.certificate = CertificateOf(reply);
   got.token = TokenOf(reply);
@@ -115,7 +115,7 @@ Result<GetReply> GetReplyOf(const Reply& reply) {
 }
 
 Result<MultiGetReply> ItemsOf(const Reply& reply) {
-  if (reply.status != kOk) return tl::make_unexpected(ErrorOf(reply));
+  if (reply.status != kOk) return std::unexpected(ErrorOf(reply));
   MultiGetReply got;
   got.certificate = CertificateOf(reply);
   got.token = TokenOf(reply);
@@ -131,12 +131,12 @@ Result<MultiGetReply> ItemsOf(const Reply& reply) {
 }
 
 Result<WriteReply> WriteReplyOf(const Reply& reply) {
-  if (!IsAnswer(reply)) return tl::make_unexpected(ErrorOf(reply));
+  if (!IsAnswer(reply)) return std::unexpected(ErrorOf(reply));
   return WriteIn(Json::parse(reply.body), reply);
 }
 
 Result<TransactionReply> TransactionReplyOf(const Reply& reply) {
-  if (reply.status != kOk) return tl::make_unexpected(ErrorOf(reply));
+  if (reply.status != kOk) return std::unexpected(ErrorOf(reply));
   const Json body = Json::parse(reply.body);
   TransactionReply executed;
   executed.succeeded = body.at("succeeded").get<bool>();

@@ -30,8 +30,8 @@ std::string_view TokenOf(const HttpRequest& request) {
 
 Callers::Identity IdentifyWithoutToken(const HttpRequest& request) {
   if (auto credentials = gateway::CredentialsOf(request)) return *std::move(credentials);
-  if (!request.secure) return tl::make_unexpected(PlaintextCredentialsStatus());
-  return tl::make_unexpected(WrongPasswordStatus("the Authorization header is malformed"));
+  if (!request.secure) return std::unexpected(PlaintextCredentialsStatus());
+  return std::unexpected(WrongPasswordStatus("the Authorization header is malformed"));
 }
 
 }  // namespace
@@ -81,7 +81,7 @@ std::optional<Callers::Identity> Callers::Identify(const HttpRequest& request) {
 
 void Callers::Confirm(const HttpRequest& request, std::function<void(const Identity&)> done) {
   const auto decide = [this, &request, done = std::move(done)](const Result<Access>& access) {
-    if (!access) return done(tl::make_unexpected(ToStatus(access.error())));
+    if (!access) return done(std::unexpected(ToStatus(access.error())));
     done(VerifyToken(request, TokenOf(request)));
   };
   ReadAccess([this, &request, decide](const Result<Access>& access) {
@@ -100,7 +100,7 @@ bool Callers::MayBeNewer(const HttpRequest& request) {
 
 void Callers::CatchUpAndReadAccess(SharedRead<Access>::Done done) {
   catch_up_.Then([this, done = std::move(done)](const Result<HistoryPage>& state) {
-    if (!state && enforced_) return done(tl::make_unexpected(state.error()));
+    if (!state && enforced_) return done(std::unexpected(state.error()));
     ReadAccess(done);
   });
 }
@@ -120,12 +120,12 @@ void Callers::ReadAccess(SharedRead<Access>::Done done) {
 // As in etcd, a token is ignored while access control is off.
 Callers::Identity Callers::VerifyToken(const HttpRequest& request, std::string_view token) {
   if (!enforced_) return gateway::CertificateCredentialsOf(request);
-  if (!request.secure) return tl::make_unexpected(PlaintextCredentialsStatus());
+  if (!request.secure) return std::unexpected(PlaintextCredentialsStatus());
   const auto claims = ParseToken(token);
   const auto key = claims ? token_keys_.find(claims->user) : token_keys_.end();
   if (!claims || key == token_keys_.end() ||
       !tokens_.IsValid(token, *claims, key->second, WallClockSeconds())) {
-    return tl::make_unexpected(InvalidTokenStatus(
+    return std::unexpected(InvalidTokenStatus(
         "the token has expired or is not signed by a member, or the user's password was changed"));
   }
   return gateway::Credentials{.user = key->first, .token_key = key->second};

@@ -5,13 +5,13 @@
 #include <atomic>
 #include <chrono>
 #include <cstdint>
+#include <expected>
 #include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "quorate/client.h"
 #include "src/etcd_api/auth/token_authority.h"
@@ -25,7 +25,7 @@ namespace quorate::etcd_api {
 
 class Callers {
  public:
-  using Identity = tl::expected<gateway::Credentials, Status>;
+  using Identity = std::expected<gateway::Credentials, Status>;
 
   // `own` connects as the node.
   Callers(const Node& node, Client& own);

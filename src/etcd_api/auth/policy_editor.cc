@@ -57,7 +57,7 @@ PolicyEditor::PolicyEditor(const Node& node, Client& own, Callers& callers)
 
 void PolicyEditor::Read(const ExchangePtr& exchange, SharedRead<Access>::Done done) {
   catch_up_.Then([this, exchange, done = std::move(done)](const Result<HistoryPage>& state) {
-    if (!state) return done(tl::make_unexpected(state.error()));
+    if (!state) return done(std::unexpected(state.error()));
     node_.reported.Record(state->certificate.applied_index);
     exchange->client().AsyncReadAccess(
         exchange->options<CallOptions>().Node(node_.id),

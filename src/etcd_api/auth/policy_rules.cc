@@ -12,7 +12,7 @@ namespace quorate::etcd_api::policy {
 namespace {
 
 using etcd_access::kRoot;
-using Failure = tl::unexpected<Status>;
+using Failure = std::unexpected<Status>;
 
 Failure Unmet(std::string_view text) {
   return Failure(EtcdError(Code::kFailedPrecondition, text));

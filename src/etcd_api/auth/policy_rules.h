@@ -1,9 +1,9 @@
 // What each of etcd's calls about users and roles reads or changes, without I/O.
 #pragma once
 
+#include <expected>
 #include <string>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "client/common/validation.h"
 #include "quorate/access.h"
@@ -19,7 +19,7 @@ struct Context {
 };
 
 template <typename Value>
-using OrStatus = tl::expected<Value, Status>;
+using OrStatus = std::expected<Value, Status>;
 
 Validation<Status> ValidateAdministrator(const Access& access);
 

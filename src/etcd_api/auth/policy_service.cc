@@ -25,9 +25,9 @@ Validation<> SetPassword(const std::string& password, const std::string& encoded
   }
   if (password.size() > etcd_access::kMaxBcryptPasswordBytes ||
       password.find('\0') != std::string::npos) {
-    return tl::make_unexpected("a password is limited to " +
-                               std::to_string(etcd_access::kMaxBcryptPasswordBytes) +
-                               " bytes, and cannot contain a zero byte");
+    return std::unexpected("a password is limited to " +
+                           std::to_string(etcd_access::kMaxBcryptPasswordBytes) +
+                           " bytes, and cannot contain a zero byte");
   }
   job.password = password;
   return {};

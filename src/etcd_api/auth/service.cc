@@ -38,10 +38,10 @@ void ReplyWithToken(TokenAuthority& tokens, const Exchange& exchange, const Acce
 
 Validation<Status> ValidateLogin(const HttpRequest& request,
                                  const gateway::Credentials& credentials) {
-  if (!request.secure) return tl::make_unexpected(PlaintextCredentialsStatus());
+  if (!request.secure) return std::unexpected(PlaintextCredentialsStatus());
   // Without a password, the pool would trust the name.
   if (credentials.secret.empty() || !internal::IsWellFormed(credentials.user, credentials.secret)) {
-    return tl::make_unexpected(WrongPasswordStatus("no user can have this name and password"));
+    return std::unexpected(WrongPasswordStatus("no user can have this name and password"));
   }
   return {};
 }

@@ -45,13 +45,13 @@ void ReadQueue(const ExchangePtr& exchange, const kv::ListsPtr& lists, kv::Query
   view->revision = level.as_of ? level.as_of->index : 0;
   auto on_state = [view, query = std::move(query),
                    done = std::move(done)](const Result<HistoryPage>& state) {
-    if (!state) return done(tl::make_unexpected(state.error()));
+    if (!state) return done(std::unexpected(state.error()));
     if (view->revision == 0) {
       view->revision = state->certificate.applied_index;
       view->proof = *state;
     }
     kv::Execute(view, query, {{query.read.keys}}, [view, done](Result<RangeResult> result) {
-      if (!result) return done(tl::make_unexpected(std::move(result.error())));
+      if (!result) return done(std::unexpected(std::move(result.error())));
       done(QueueState{std::move(result->items), view->proof.position(), view->proof.certificate});
     });
   };

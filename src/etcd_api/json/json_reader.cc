@@ -235,7 +235,7 @@ Parsed<std::string> ReadJsonMessage(const MessageType& type, std::string_view& t
   MessageEncoder encoder(type);
   if (!nlohmann::json::sax_parse(TrackingIterator{&position}, TrackingIterator{&end}, &encoder,
                                  nlohmann::json::input_format_t::json, /*strict=*/false)) {
-    return tl::make_unexpected(encoder.error());
+    return std::unexpected(encoder.error());
   }
   text = std::string_view(position, end);
   return std::move(encoder.message());

@@ -21,14 +21,14 @@ namespace {
 constexpr std::size_t kMaxStreamBodyBytes = 1 << 20;
 constexpr std::size_t kMaxStreamRequests = 10'000;
 
-using Requests = tl::expected<std::vector<std::string>, Status>;
+using Requests = std::expected<std::vector<std::string>, Status>;
 
-tl::unexpected<Status> InvalidRequest(const std::string& reason) {
-  return tl::make_unexpected(OwnError(Code::kInvalidArgument, reason));
+std::unexpected<Status> InvalidRequest(const std::string& reason) {
+  return std::unexpected(OwnError(Code::kInvalidArgument, reason));
 }
 
-tl::unexpected<Status> TooLarge(std::string detail) {
-  return tl::make_unexpected(
+std::unexpected<Status> TooLarge(std::string detail) {
+  return std::unexpected(
       EtcdError(Code::kInvalidArgument, "request is too large", std::move(detail)));
 }
 

@@ -54,9 +54,9 @@ Validation<Status> ValidateCompaction(std::int64_t revision, std::uint64_t floor
                                       std::uint64_t current) {
   const auto index = static_cast<std::uint64_t>(revision);
   if (revision <= 0 || index < floor || (index == floor && index < current)) {
-    return tl::make_unexpected(CompactedStatus(floor));
+    return std::unexpected(CompactedStatus(floor));
   }
-  if (index > current) return tl::make_unexpected(FutureRevisionStatus(current));
+  if (index > current) return std::unexpected(FutureRevisionStatus(current));
   return {};
 }
 

@@ -24,12 +24,12 @@ constexpr std::size_t kChunkBytes = 1 << 20;
 Validation<Status> ValidateForStream(const pb::RangeRequest& request) {
   if (auto valid = Validate(request); !valid) return valid;
   if (request.sort_target() != pb::SortTarget::KEY || request.sort_order() == pb::DESCEND) {
-    return tl::make_unexpected(
+    return std::unexpected(
         Status{Code::kUnimplemented, "RangeStream does not support custom sort orders"});
   }
   if (request.min_mod_revision() != 0 || request.max_mod_revision() != 0 ||
       request.min_create_revision() != 0 || request.max_create_revision() != 0) {
-    return tl::make_unexpected(
+    return std::unexpected(
         Status{Code::kUnimplemented, "RangeStream does not support revision filters"});
   }
   return {};

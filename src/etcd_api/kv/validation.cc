@@ -17,7 +17,7 @@ namespace {
 constexpr std::string_view kTooManyOperations = "too many operations in txn request";
 
 Validation<Status> Malformed(std::string_view text, std::string detail = {}) {
-  return tl::make_unexpected(EtcdError(Code::kInvalidArgument, text, std::move(detail)));
+  return std::unexpected(EtcdError(Code::kInvalidArgument, text, std::move(detail)));
 }
 
 Validation<Status> ValidateKey(std::string_view key) {

@@ -128,7 +128,7 @@ void Execution::Continue() {
 // A transaction that has changed keys must not report a definite failure, so it gets the error.
 void Execution::Fail(const Status& status, ErrorCode code) {
   if (!view_->changed_keys) return exchange_.Fail(status);
-  done_(tl::make_unexpected(internal::MakeError(code, ErrorClass::kFinal, status.message)));
+  done_(std::unexpected(internal::MakeError(code, ErrorClass::kFinal, status.message)));
 }
 
 void Execution::FailAsTooLarge() {
@@ -139,7 +139,7 @@ void Execution::FailForRepeat(std::size_t bytes) {
   Error error = internal::MakeError(ErrorCode::kTooLarge, ErrorClass::kNotExecuted, {},
                                     exchange_.WithRoomToGrow(bytes));
   error.cause = ErrorCause::kResultLimit;
-  done_(tl::make_unexpected(std::move(error)));
+  done_(std::unexpected(std::move(error)));
 }
 
 std::vector<Part> Execution::PartsInScanOrder() const {
@@ -169,8 +169,8 @@ void Execution::AwaitMemory(std::size_t bytes) {
           view_->memory.Restart(*std::move(charge));
           return Continue();
         }
-        done_(tl::make_unexpected(internal::MakeError(
-            ErrorCode::kOverloaded, ErrorClass::kNotExecuted, NoMemoryStatus().detail)));
+        done_(std::unexpected(internal::MakeError(ErrorCode::kOverloaded, ErrorClass::kNotExecuted,
+                                                  NoMemoryStatus().detail)));
       });
 }
 
@@ -229,7 +229,7 @@ void Execution::Prefetch(const std::vector<std::string>& keys, const ReadOptions
 }
 
 void Execution::OnGet(Result<GetReply>& reply) {
-  if (!reply) return done_(tl::make_unexpected(std::move(reply.error())));
+  if (!reply) return done_(std::unexpected(std::move(reply.error())));
   AddRecord(*reply);
   Continue();
 }
@@ -271,7 +271,7 @@ void Execution::OnScanFailed(Error error) {
   const bool lost = error.code == ErrorCode::kCompacted || internal::IsCausedByCorruption(error);
   const bool leader_has_it = lost && view_->kept_view != 0;
   if (leader_has_it && !std::exchange(at_leader_, true)) return Continue();
-  done_(tl::make_unexpected(std::move(error)));
+  done_(std::unexpected(std::move(error)));
 }
 
 void Execution::OnPage(ScanPage& page) {

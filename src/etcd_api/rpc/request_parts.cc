@@ -35,13 +35,13 @@ Status TooManyPartsStatus(std::string_view method) {
 }  // namespace
 
 // Unknown fields are accepted, because the clients of later etcd releases send them.
-tl::expected<std::size_t, Status> CountParts(std::string_view method, std::string_view request) {
+std::expected<std::size_t, Status> CountParts(std::string_view method, std::string_view request) {
   const wire::FieldCounts counted =
       wire::CountFields(RequestTypeOf(method), request, kMaxRequestFields);
   if (counted.list_items > wire::kMaxRangeTransactionParts || counted.fields > kMaxRequestFields) {
-    return tl::make_unexpected(TooManyPartsStatus(method));
+    return std::unexpected(TooManyPartsStatus(method));
   }
-  if (counted.malformed || counted.irregular) return tl::make_unexpected(MalformedRequestStatus());
+  if (counted.malformed || counted.irregular) return std::unexpected(MalformedRequestStatus());
   return counted.list_items;
 }
 

@@ -2,8 +2,8 @@
 #pragma once
 
 #include <cstddef>
+#include <expected>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "src/etcd_api/rpc/status.h"
 
@@ -13,6 +13,6 @@ namespace quorate::etcd_api {
 // request has a list. `method` is a name without its service.
 //
 // It also rejects every encoding that wire::FieldCursor and the parser would read differently.
-tl::expected<std::size_t, Status> CountParts(std::string_view method, std::string_view request);
+std::expected<std::size_t, Status> CountParts(std::string_view method, std::string_view request);
 
 }  // namespace quorate::etcd_api

@@ -26,7 +26,7 @@ class SharedRead {
   // Calls `done` with the result of a read that starts no earlier than now.
   void Then(Done done) {
     if (next_.size() >= kMaxWaiting) {
-      return done(tl::make_unexpected(internal::MakeError(
+      return done(std::unexpected(internal::MakeError(
           ErrorCode::kOverloaded, ErrorClass::kNotExecuted, "too many calls wait for this node")));
     }
     next_.push_back(std::move(done));

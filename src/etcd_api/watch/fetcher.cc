@@ -94,7 +94,7 @@ void Fetcher::OnPage(const ReadPtr& read, const AccountPtr& account, Result<Chan
     window = std::make_shared<ChangeWindow>(keys_, Range{first, last}, position, previous, account);
     (*window)->Append(*std::move(page), std::move(charge));
   } else {
-    window = tl::make_unexpected(std::move(page.error()));
+    window = std::unexpected(std::move(page.error()));
   }
   for (const auto& weak : read->callbacks) {
     if (const auto callback = weak.lock()) (*callback)(window);

@@ -190,17 +190,17 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
   }
 
   void OnStateError(const Error& error, StateRead read) {
-    if (IsFinal(error)) return read.done(tl::make_unexpected(error));
+    if (IsFinal(error)) return read.done(std::unexpected(error));
     if (const auto last = GiveUp(error, read.rejected_since))
-      return read.done(tl::make_unexpected(*last));
+      return read.done(std::unexpected(*last));
     AfterPause([self = shared_from_this(), read = std::move(read)] { self->AskForState(read); });
   }
 
   void OnHistory(const HistoryPage& history, StateRead read) {
     if (!history.status.enabled || history.status.prefix != keys_->prefix()) {
-      return read.done(tl::make_unexpected(
-          internal::MakeError(ErrorCode::kInvalid, ErrorClass::kFinal,
-                              "history was switched off, or has a new prefix")));
+      return read.done(
+          std::unexpected(internal::MakeError(ErrorCode::kInvalid, ErrorClass::kFinal,
+                                              "history was switched off, or has a new prefix")));
     }
     ClusterState state{.revision = history.position().index, .floor = history.status.floor};
     state.requested_floor = std::min(node_.requested_floor(), state.floor);
@@ -259,10 +259,10 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
   void OnCompacted(Error error, PageRead read) {
     QuietRange quiet{read.request.range, read.request.after};
     error.have = std::max(error.have, quiet.after + 2);
-    if (quiet.after >= node_.summary_start()) return read.done(tl::make_unexpected(error));
+    if (quiet.after >= node_.summary_start()) return read.done(std::unexpected(error));
     AskOtherMembers(node_, user_, silent_, std::move(quiet),
                     [error = std::move(error), done = std::move(read.done)](std::uint64_t through) {
-                      if (through == 0) return done(tl::make_unexpected(error));
+                      if (through == 0) return done(std::unexpected(error));
                       done(ChangePage{.next = {.index = through}});
                     });
   }
@@ -281,7 +281,7 @@ class NativeSource final : public Source, public std::enable_shared_from_this<Na
       if (age) fresh_at_ = std::max(fresh_at_, now - *age);
       if (fresh || page->next.index > after) return read.done(std::move(page));
     } else if (const auto last = GiveUp(page.error(), read.rejected_since)) {
-      return read.done(tl::make_unexpected(*last));
+      return read.done(std::unexpected(*last));
     }
     AfterPause([self = shared_from_this(), read = std::move(read)] { self->AskForPage(read); });
   }

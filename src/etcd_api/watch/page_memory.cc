@@ -41,7 +41,7 @@ void ReadChargedPage(Source& source, PageRequest request, memory::Charge reserve
   source.NextPage(std::move(request), [arriving, done = std::move(done)](Result<ChangePage> page) {
     if (page) arriving->Grow(MemoryOf(page->changes));
     if (arriving->refused_bytes != 0)
-      page = tl::make_unexpected(NoMemoryError(arriving->refused_bytes));
+      page = std::unexpected(NoMemoryError(arriving->refused_bytes));
     done(std::move(page), std::move(arriving->charge));
   });
 }

@@ -2,9 +2,9 @@
 
 namespace quorate::etcd_api::watch {
 
-tl::expected<Registry::Slot, std::string> Registry::Admit(const Permissions& permissions,
-                                                          const Range& range,
-                                                          std::uint64_t connection) {
+std::expected<Registry::Slot, std::string> Registry::Admit(const Permissions& permissions,
+                                                           const Range& range,
+                                                           std::uint64_t connection) {
   const std::size_t bytes = range.first.size() + range.last.size();
   const Holder holder(permissions.user, permissions.user.empty() ? connection : 0);
   Totals& totals = *totals_;
@@ -12,17 +12,17 @@ tl::expected<Registry::Slot, std::string> Registry::Admit(const Permissions& per
   const auto known = totals.holders.find(holder);
   const Usage own = known == totals.holders.end() ? Usage() : known->second;
   if (own.watches >= kReservedWatches && totals.all.watches >= kMaxWatchesPerNode) {
-    return tl::make_unexpected("this node has reached its limit of " +
-                               std::to_string(kMaxWatchesPerNode) + " watches");
+    return std::unexpected("this node has reached its limit of " +
+                           std::to_string(kMaxWatchesPerNode) + " watches");
   }
   if (own.key_bytes + bytes > kReservedWatchKeyBytes &&
       totals.all.key_bytes + bytes > kMaxWatchKeyBytes) {
-    return tl::make_unexpected("the keys of this node's watches have reached their limit of " +
-                               std::to_string(kMaxWatchKeyBytes) + " bytes");
+    return std::unexpected("the keys of this node's watches have reached their limit of " +
+                           std::to_string(kMaxWatchKeyBytes) + " bytes");
   }
   if (permissions.quota != 0 && own.watches >= permissions.quota) {
-    return tl::make_unexpected("user " + permissions.user + " has reached the quota of " +
-                               std::to_string(permissions.quota) + " watches on this node");
+    return std::unexpected("user " + permissions.user + " has reached the quota of " +
+                           std::to_string(permissions.quota) + " watches on this node");
   }
   ++watches_;
   ++totals.all.watches;

@@ -44,8 +44,8 @@ class Registry : public std::enable_shared_from_this<Registry> {
       : watches_(watches), totals_(std::move(totals)) {}
 
   // The error names the limit that the watch would exceed.
-  tl::expected<Slot, std::string> Admit(const Permissions& permissions, const Range& range,
-                                        std::uint64_t connection);
+  std::expected<Slot, std::string> Admit(const Permissions& permissions, const Range& range,
+                                         std::uint64_t connection);
 
  private:
   void Release(std::map<Holder, Usage>::iterator holder, std::size_t key_bytes);

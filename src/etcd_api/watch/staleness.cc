@@ -46,8 +46,8 @@ Validation<Status> StalenessCheck::Check(Clock::time_point now, Clock::time_poin
   age_ = std::min(age_ + std::min<Clock::duration>(passed, kMaxCheckInterval), now - fresh_at);
   const std::chrono::milliseconds bound = requires_leader_ && lost_leader ? kLeaderBound : *bound_;
   if (age_ <= bound) return {};
-  return tl::make_unexpected(lost_leader ? NoLeaderStatus(DescribeStaleness(bound))
-                                         : OwnError(Code::kUnavailable, DescribeStaleness(bound)));
+  return std::unexpected(lost_leader ? NoLeaderStatus(DescribeStaleness(bound))
+                                     : OwnError(Code::kUnavailable, DescribeStaleness(bound)));
 }
 
 }  // namespace quorate::etcd_api::watch

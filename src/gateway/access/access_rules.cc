@@ -32,20 +32,20 @@ bool IsAllowedAddress(const address& from, const AccessRules& rules) {
 
 Validation<const char*> ValidateHostHeader(const HttpRequest& request, const AccessRules& rules) {
   if (IsAllowedHost(request.Header("Host"), rules.host_names, rules.certificate_names)) return {};
-  return tl::make_unexpected(
+  return std::unexpected(
       "the Host header does not match a known name of this node. Use the node's address, or add "
       "the name to --http-allowed-hosts");
 }
 
 Validation<const char*> ValidateAccess(const HttpRequest& request, const AccessRules& rules) {
   if (!IsAllowedAddress(request.remote_address, rules)) {
-    return tl::make_unexpected(
+    return std::unexpected(
         "/v1/ accepts only local requests to a loopback address such as 127.0.0.1. Start the node "
         "with --http-api to allow remote clients");
   }
   if (auto valid = ValidateHostHeader(request, rules); !valid) return valid;
   if (IsCrossOrigin(request))
-    return tl::make_unexpected("cross-origin requests to /v1/ are not allowed");
+    return std::unexpected("cross-origin requests to /v1/ are not allowed");
   return {};
 }
 

@@ -68,9 +68,9 @@ Parsed<std::set<std::string>> ParseHostNames(std::string_view text) {
   for (const std::string_view item : SplitList(text)) {
     const std::string name = NormalizeHostName(item);
     if (item != "*" && !IsHostPattern(name) && !IsIpAddress(name)) {
-      return tl::make_unexpected(Quoted(item) +
-                                 " is not a host name. Write it without a scheme or port, such as "
-                                 "kv.example.com or *.example.com");
+      return std::unexpected(Quoted(item) +
+                             " is not a host name. Write it without a scheme or port, such as "
+                             "kv.example.com or *.example.com");
     }
     names.insert(name);
   }

@@ -25,16 +25,16 @@ Options CollectorOptions(Options options) {
   return options;
 }
 
-tl::unexpected<Error> CollectorError(std::string detail) {
-  return tl::make_unexpected(
+std::unexpected<Error> CollectorError(std::string detail) {
+  return std::unexpected(
       internal::MakeError(ErrorCode::kCannotConnect, ErrorClass::kNotExecuted, std::move(detail)));
 }
 
 Result<Json> ParseMemberDocument(const Result<std::string>& text) {
-  if (!text) return tl::make_unexpected(text.error());
+  if (!text) return std::unexpected(text.error());
   Json document = Json::parse(*text, nullptr, /*allow_exceptions=*/false);
   if (!document.is_object()) return CollectorError("the response is not a JSON object");
-  return Result<Json>(tl::in_place, std::move(document));
+  return Result<Json>(std::in_place, std::move(document));
 }
 
 bool HasReport(const std::vector<NodeReport>& reports, std::uint64_t id) {

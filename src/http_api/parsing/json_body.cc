@@ -58,8 +58,8 @@ class BodyChecker {
 
 }  // namespace
 
-tl::unexpected<std::string> ParseFailure(std::string what) {
-  return tl::make_unexpected(std::move(what));
+std::unexpected<std::string> ParseFailure(std::string what) {
+  return std::unexpected(std::move(what));
 }
 
 Parsed<Input> ParseBody(std::string_view text) {
@@ -74,7 +74,7 @@ Parsed<Input> ParseBody(std::string_view text) {
   }
   Input body = Input::parse(text, nullptr, /*allow_exceptions=*/false);
   if (!body.is_object()) return ParseFailure("the body must be a JSON object");
-  return Parsed<Input>(tl::in_place, std::move(body));
+  return Parsed<Input>(std::in_place, std::move(body));
 }
 
 Validation<> ValidateFieldNames(const Input& object, const std::vector<std::string_view>& known) {

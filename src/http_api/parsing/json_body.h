@@ -18,7 +18,7 @@ namespace quorate::http_api {
 
 using Input = nlohmann::json;  // the ordered Json type finds fields by linear search
 
-tl::unexpected<std::string> ParseFailure(std::string what);
+std::unexpected<std::string> ParseFailure(std::string what);
 
 // The body must be an object, and no object in it may have a field twice.
 Parsed<Input> ParseBody(std::string_view text);

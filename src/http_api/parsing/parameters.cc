@@ -40,7 +40,7 @@ std::string ReadOnUnmet(Parameters& out, const std::string& text) {
 
 std::string ReadTime(milliseconds& out, const std::string& text, milliseconds shortest) {
   const auto time = ParseDuration(text, shortest, std::chrono::hours(1));
-  return Take(time.map([](auto us) { return std::chrono::ceil<milliseconds>(us); }), out);
+  return Take(time.transform([](auto us) { return std::chrono::ceil<milliseconds>(us); }), out);
 }
 
 // Python clients send True and False.
@@ -161,7 +161,7 @@ Parsed<Parameters> ParseParameters(std::string_view query,
     query.remove_prefix(std::min(word.size() + 1, query.size()));
     if (word.empty()) continue;
     if (std::string error = ReadParameter(word, known, seen, out); !error.empty()) {
-      return tl::make_unexpected(std::move(error));
+      return std::unexpected(std::move(error));
     }
   }
   if (out.sla.empty()) return out;
@@ -169,7 +169,7 @@ Parsed<Parameters> ParseParameters(std::string_view query,
   const Level level = seen.contains("read") ? out.level() : kEventual.Else(out.level().on_unmet);
   const Result<Sla> combined = internal::CombineSla(out.sla, level);
   if (combined) return out;
-  return tl::make_unexpected("sla conflicts with read or on-unmet: " + combined.error().detail);
+  return std::unexpected("sla conflicts with read or on-unmet: " + combined.error().detail);
 }
 
 }  // namespace quorate::http_api

@@ -43,7 +43,7 @@ std::optional<ETag> TakeETag(std::string_view& text) {
 Parsed<ETagList> ParseETagList(std::string_view header, const std::string_view value) {
   if (value == "*") return ETagList{.any = true, .revisions = {}};
   const auto fail = [&](const std::string& reason) {
-    return tl::make_unexpected(std::string(header) + ": " + Quoted(value) + reason);
+    return std::unexpected(std::string(header) + ": " + Quoted(value) + reason);
   };
   const auto malformed = [&] { return fail(" must be * or a list of ETags, such as \"1093\""); };
   ETagList list;
@@ -108,11 +108,11 @@ bool ETagList::Matches(std::uint64_t revision) const {
 
 Parsed<Preconditions> ParsePreconditions(const HttpRequest& request) {
   auto match = ParseETagHeaders(request, kIfMatch);
-  if (!match) return tl::make_unexpected(std::move(match.error()));
+  if (!match) return std::unexpected(std::move(match.error()));
   auto none_match = ParseETagHeaders(request, kIfNoneMatch);
   // A read can treat a malformed If-None-Match as a cache miss.
   if (!none_match && request.method != "GET" && request.method != "HEAD") {
-    return tl::make_unexpected(std::move(none_match.error()));
+    return std::unexpected(std::move(none_match.error()));
   }
   return Preconditions{*std::move(match), std::move(none_match).value_or(std::nullopt)};
 }
@@ -136,8 +136,8 @@ std::optional<HttpReply> EvaluateForRead(const Preconditions& preconditions,
 
 Validation<> ValidateWriteHeaders(const HttpRequest& request, bool has_etag) {
   const auto reject = [](std::string_view header, std::string_view advice) {
-    return tl::make_unexpected("this write does not support the " + std::string(header) +
-                               " header, and was not executed: " + std::string(advice));
+    return std::unexpected("this write does not support the " + std::string(header) +
+                           " header, and was not executed: " + std::string(advice));
   };
   for (const std::string_view header : {kIfMatch, kIfNoneMatch}) {
     if (!has_etag && request.HeaderCount(header) > 0) {

@@ -136,7 +136,7 @@ Result<bool> HoldsData(FileSystem& files, const std::string& path) {
 }
 
 // Why a directory without IDENTITY cannot be opened.
-tl::unexpected<Error> ExplainMissing(FileSystem& files, const std::string& path) {
+std::unexpected<Error> ExplainMissing(FileSystem& files, const std::string& path) {
   const Result<bool> pending = files.Exists(PendingPath(path));
   if (!pending) return Forward(pending);
   if (*pending) {
@@ -196,7 +196,7 @@ Status Empty(FileSystem& files, const std::string& path) {
   return files.SyncDirectory(path);
 }
 
-tl::unexpected<Error> FailUsed(const std::string& path) {
+std::unexpected<Error> FailUsed(const std::string& path) {
   return Fail(ErrorCode::kExists, path + " already contains a node's data. Start without "
                                          "--bootstrap");
 }

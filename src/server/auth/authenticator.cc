@@ -21,13 +21,13 @@ namespace {
 Validation<wire::Error> ValidateHelloUser(const Client& client, const std::string& user) {
   const bool anonymous = client.via_member && user == kAnonymousViaMember;
   if (anonymous || IsValidUserName(user)) return {};
-  return tl::make_unexpected(MakeError(wire::INVALID, "invalid user name"));
+  return std::unexpected(MakeError(wire::INVALID, "invalid user name"));
 }
 
 Validation<wire::Error> ValidateHelloPassword(const Client& client, const std::string& password) {
   if (client.connection->stream().confidential() && password.size() <= wire::kMaxSecretBytes)
     return {};
-  return tl::make_unexpected(MakeError(
+  return std::unexpected(MakeError(
       wire::INVALID,
       fmt::format("a password requires TLS and is limited to {} bytes", wire::kMaxSecretBytes)));
 }
@@ -35,7 +35,7 @@ Validation<wire::Error> ValidateHelloPassword(const Client& client, const std::s
 Validation<wire::Error> ValidateTokenKey(const wire::User* user, const std::string& name,
                                          const std::string& key) {
   if (user != nullptr && tls::ConstantTimeEquals(TokenKeyOf(*user), key)) return {};
-  return tl::make_unexpected(
+  return std::unexpected(
       MakeError(wire::DENIED, wire::CAUSE_AUTHENTICATION_FAILED,
                 fmt::format("{} for user {}: the password was changed or the user was deleted "
                             "after the token was issued",
@@ -75,7 +75,7 @@ void Authenticator::Verify(const std::shared_ptr<Client>& client, const Proof& p
                            bool caught_up, const PasswordDone& done) {
   const auto reject = [this, proof, caught_up, done](const std::shared_ptr<Client>& rejected,
                                                      const wire::Error& error) {
-    if (caught_up) return done(*rejected, tl::make_unexpected(error));
+    if (caught_up) return done(*rejected, std::unexpected(error));
     RetryAfterCatchUp(rejected, proof, error, done);
   };
   if (deps_.authorizer.IsStale(client->user)) {
@@ -112,13 +112,13 @@ void Authenticator::RetryAfterCatchUp(const std::shared_ptr<Client>& client, con
         const std::shared_ptr<Client> waiting = weak.lock();
         if (waiting == nullptr || !waiting->connection) return;
         if (!caught_up) {
-          return done(*waiting, tl::make_unexpected(deps_.authorizer.StalePermissionsError()));
+          return done(*waiting, std::unexpected(deps_.authorizer.StalePermissionsError()));
         }
         const auto access = deps_.replica.state().access();
         const wire::User* user = FindUser(access.get(), waiting->user);
         const bool unchanged = waiting->password_hash == (user == nullptr ? "" : user->hash());
         if (error.code() == wire::DENIED && unchanged) {
-          return done(*waiting, tl::make_unexpected(error));
+          return done(*waiting, std::unexpected(error));
         }
         Verify(waiting, proof, /*caught_up=*/true, done);
       });

@@ -26,7 +26,7 @@ void AuthenticateByCertificate(Client& client, const wire::HelloRequest& hello) 
 
 Validation<wire::Error> AuthenticateViaMember(Client& client, const std::string& user) {
   if (!client.via_member) {
-    return tl::make_unexpected(
+    return std::unexpected(
         MakeError(wire::DENIED, wire::CAUSE_PASSWORD_REQUIRED, "a user name requires a password"));
   }
   client.user = user == kAnonymousViaMember ? "" : user;

@@ -24,7 +24,7 @@ Validation<wire::Error> FairShare::Admit(const std::string& user, raft::Time now
   const std::size_t users = active_users_ + idle_users_;
   const std::size_t share = kQueueBytes / users;
   if (users == 1 || queued_ < kQueueBytes || state.queued <= share) return {};
-  return tl::make_unexpected(
+  return std::unexpected(
       MakeError(wire::OVERLOADED,
                 fmt::format("user {} exceeds its fair share of this node, where {} users have "
                             "queued requests. Wait for responses and retry",

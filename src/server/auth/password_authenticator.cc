@@ -66,14 +66,14 @@ void PasswordAuthenticator::Authenticate(const wire::User* user, Attempt attempt
       .password = Digest(attempt.user, stored.hash(), attempt.password)};
   // The lockout comes first. Otherwise a locked-out host could keep guessing at no cost.
   if (limiter.IsLockedOut(guess, now)) {
-    return done(tl::make_unexpected(LockedOutError(attempt.user, attempt.host)));
+    return done(std::unexpected(LockedOutError(attempt.user, attempt.host)));
   }
   if (IsVerified(attempt.user, guess.password)) {
     limiter.Refund(guess);
     return done({});
   }
   if (limiter.IsKnownWrong(guess)) {
-    return done(tl::make_unexpected(WrongPasswordError(attempt.user)));
+    return done(std::unexpected(WrongPasswordError(attempt.user)));
   }
   // The guess counts even if it is never hashed, because it has failed to match a verified
   // password.
@@ -87,9 +87,9 @@ void PasswordAuthenticator::Authenticate(const wire::User* user, Attempt attempt
         return done({});
       case PasswordChecker::Verdict::kWrong:
         limiter.RememberWrong(guess);
-        return done(tl::make_unexpected(WrongPasswordError(name)));
+        return done(std::unexpected(WrongPasswordError(name)));
       case PasswordChecker::Verdict::kOverloaded:
-        return done(tl::make_unexpected(TooManyPasswordsError()));
+        return done(std::unexpected(TooManyPasswordsError()));
     }
   };
   checker_.Check({.user = std::move(attempt.user),

@@ -45,11 +45,10 @@ Validation<wire::Error> Quotas::AdmitRequest(const wire::User& user, std::size_t
   if (!HasRateLimit(user)) return {};
   Usage& usage = Refill(user, now);
   if (requests != 0 && usage.requests < 1) {
-    return tl::make_unexpected(
-        QuotaExceeded(user, "requests per second", user.requests_per_second()));
+    return std::unexpected(QuotaExceeded(user, "requests per second", user.requests_per_second()));
   }
   if (byte_rate != 0 && bytes != 0 && usage.bytes <= 0) {
-    return tl::make_unexpected(QuotaExceeded(user, "bytes per second", user.bytes_per_second()));
+    return std::unexpected(QuotaExceeded(user, "bytes per second", user.bytes_per_second()));
   }
   if (requests != 0) usage.requests -= 1;
   if (byte_rate != 0) usage.bytes -= static_cast<double>(bytes);
@@ -62,7 +61,7 @@ Validation<wire::Error> Quotas::AdmitClient(const wire::User& user, const Client
                                     [](const Client* other) { return !other->via_member; });
   const bool counts = !client.via_member && user.connections() != 0;
   if (counts && direct >= static_cast<std::ptrdiff_t>(user.connections())) {
-    return tl::make_unexpected(QuotaExceeded(user, "connections", user.connections()));
+    return std::unexpected(QuotaExceeded(user, "connections", user.connections()));
   }
   clients.insert(&client);
   return {};
@@ -79,7 +78,7 @@ Validation<wire::Error> Quotas::ValidateWatchQuota(const wire::User& user) const
   std::size_t held = 0;
   for (const Client* client : usage->second.clients) held += client->watches;
   if (held < user.watches()) return {};
-  return tl::make_unexpected(QuotaExceeded(user, "watches", user.watches()));
+  return std::unexpected(QuotaExceeded(user, "watches", user.watches()));
 }
 
 }  // namespace quorate::server

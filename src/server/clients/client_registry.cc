@@ -81,14 +81,14 @@ Validation<wire::Error> ClientRegistry::ValidateShare(const ClientConnection& cl
   if (access == nullptr) return {};
   ChargeToUser(client, access.get());
   if (!client.memory->is_gateway() && !client.memory->Allows({memory::Purpose::kUserConnections})) {
-    return tl::make_unexpected(OutOfMemory(*client.memory));
+    return std::unexpected(OutOfMemory(*client.memory));
   }
   const std::size_t shared = max_connections() - max_connections() / 16;
   if (clients_.size() <= shared) return {};
   const auto own = std::ranges::count_if(
       clients_, [&](const auto& other) { return other->hello_done && other->user == client.user; });
   if (own < kFewConnections) return {};
-  return tl::make_unexpected(
+  return std::unexpected(
       MakeError(wire::TOO_MANY, wire::CAUSE_CONNECTION_LIMIT,
                 "this node keeps its last free connections (--max-connections) for users who have "
                 "few. Close some, or try another node",

@@ -23,7 +23,7 @@ constexpr const char* kAutomatic = "auto";
 template <typename Parser>
 auto CheckedBy(Parser parse) {
   return [parse](const std::string& text) -> Parsed<std::string> {
-    return parse(text).map([&text](const auto&) { return text; });
+    return parse(text).transform([&text](const auto&) { return text; });
   };
 }
 
@@ -33,22 +33,21 @@ Parsed<std::size_t> ParseGatewayThreads(std::string_view text) {
   if (std::from_chars(text.data(), end, threads).ptr == end && threads >= 1 &&
       threads <= kMaxGatewayThreads)
     return threads;
-  return tl::make_unexpected("'" + std::string(text) +
-                             "' is neither 'auto' nor a number from 1 to " +
-                             std::to_string(kMaxGatewayThreads));
+  return std::unexpected("'" + std::string(text) + "' is neither 'auto' nor a number from 1 to " +
+                         std::to_string(kMaxGatewayThreads));
 }
 
 Parsed<std::string> ReadFeatureHold(const std::string& text) {
   if (text.empty() || text == "off") return std::string("off");
   const auto version = ParseInteger<std::uint32_t>(text, 1, raft::kFeatureVersion);
   if (!version) {
-    return tl::make_unexpected(fmt::format(
+    return std::unexpected(fmt::format(
         "{} is not a feature version of this release, whose newest is {}. Pass the FEAT value of "
         "`quorate status`, or off",
         Quoted(text), raft::kFeatureVersion));
   }
   if (*version >= raft::kMinFeatureVersion) return std::to_string(*version);
-  return tl::make_unexpected(fmt::format(
+  return std::unexpected(fmt::format(
       "this release cannot hold feature version {}, because it needs at least {}. Remove the hold "
       "from all nodes, which ends the option of a rollback (docs/operations/upgrades.md)",
       *version, raft::kMinFeatureVersion));
@@ -109,7 +108,7 @@ void DeclareIdentity(Declaration& declare, Flags& flags) {
 }
 
 Parsed<std::string> NormalizeUrl(const std::string& text) {
-  return text.empty() ? text : ParsePortUrl(text).map(&PortUrl::ToString);
+  return text.empty() ? text : ParsePortUrl(text).transform(&PortUrl::ToString);
 }
 
 void DeclareAddresses(Declaration& declare, Flags& flags) {
@@ -160,8 +159,8 @@ Parsed<std::string> ReadEtcdVersion(const std::string& text) {
   char dot = 0;
   in >> numbers[0] >> dot >> numbers[1] >> dot >> numbers[2];
   if (text.empty() || text == fmt::format("3.{}.{}", numbers[1], numbers[2])) return text;
-  return tl::make_unexpected(fmt::format("{} is not a release of etcd 3, such as {}", Quoted(text),
-                                         etcd_api::kEtcdVersion));
+  return std::unexpected(fmt::format("{} is not a release of etcd 3, such as {}", Quoted(text),
+                                     etcd_api::kEtcdVersion));
 }
 
 void DeclareEtcdTls(Declaration& declare, ServerOptions& options) {
@@ -228,7 +227,7 @@ void DeclareEtcd(Declaration& declare, Flags& flags) {
 
 void DeclarePlacement(Declaration& declare, ServerOptions& options) {
   const auto read_zone = [](const std::string& text) -> Parsed<std::string> {
-    return ValidateZone(text).map([&text] { return text; });
+    return ValidateZone(text).transform([&text] { return text; });
   };
   declare
       .Add("zone", options.zone,
@@ -322,7 +321,7 @@ void AddMemorySize(Declaration& declare, const std::string& flag,
                    const std::string& help) {
   const auto read = [min, max](const std::string& text) -> Parsed<std::string> {
     if (text == kAutomatic) return text;
-    return ParseSize(text, min, max).map(FormatSize);
+    return ParseSize(text, min, max).transform(FormatSize);
   };
   declare.AddParsed(flag, size, kAutomatic, AnySize, help)
       .Transform(read, "SIZE:" + FormatSize(min) + ".." + FormatSize(max) + "|auto");
@@ -381,7 +380,7 @@ void DeclareMemory(Declaration& declare, Flags& flags) {
 
 Parsed<std::string> ReadSlowRequest(const std::string& text) {
   if (text == kAutomatic) return text;
-  return ParseDuration(text, 0s, 1h).map(FormatDuration);
+  return ParseDuration(text, 0s, 1h).transform(FormatDuration);
 }
 
 void DeclareTraces(Declaration& declare, ServerOptions& options) {

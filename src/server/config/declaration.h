@@ -76,13 +76,15 @@ class Declaration {
     const bool optional = option.port == 0;
     const auto read = [optional](const std::string& text) -> Parsed<std::string> {
       if (text.empty() && optional) return text;
-      return ParseHostPort(text).map(&HostPort::ToString);
+      return ParseHostPort(text).transform(&HostPort::ToString);
     };
     AddParsed(flag, option, optional ? "" : option.ToString(), ParseHostPort, help)
         .Transform(read, "HOST:PORT");
   }
   void AddMembers(const std::string& flag, Members& option, const std::string& help) {
-    const auto read = [](const std::string& text) { return ParseMembers(text).map(FormatMembers); };
+    const auto read = [](const std::string& text) {
+      return ParseMembers(text).transform(FormatMembers);
+    };
     AddParsed(flag, option, "", ParseMembers, help).Transform(read, "ID=HOST:PORT,...");
   }
 

@@ -19,7 +19,7 @@ Parsed<Flags> WithDevDefaults(Flags flags,
   ServerOptions& options = flags.options;
   for (const char* flag : {"data-dir", "cluster", "join", "peer-route", "recover-alone"}) {
     if (options.settings.at(flag).empty()) continue;
-    return tl::make_unexpected(fmt::format(
+    return std::unexpected(fmt::format(
         "{}: cannot be used with {}, which runs a single node in a temporary data directory. "
         "Remove this setting, or run without {} to keep the data",
         source(flag), source("dev"), source("dev")));

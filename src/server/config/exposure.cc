@@ -50,7 +50,7 @@ Exposure Exposure::After(const ServerOptions& options) const {
 Validation<> Exposure::Validate() const {
   const std::string open = Describe(State::kOpen);
   if (open.empty() || insecure_) return {};
-  return tl::make_unexpected(
+  return std::unexpected(
       "insecure settings: other machines could read and write all keys through " + open +
       ". Either set up mutual TLS (`quorate certs create --help`, docs/operations/tls.md) or, on a "
       "trusted network, add the line `insecure = true` to the configuration file (or pass "

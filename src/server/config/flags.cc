@@ -46,20 +46,20 @@ bool IsWildcard(const HostPort& address) {
 // Clients and peers cannot parse a message with an address that is not UTF-8.
 Validation<> ValidatePublishedHost(const HostPort& address) {
   if (FindInvalidUtf8(address.host) == std::string_view::npos) return {};
-  return tl::make_unexpected("the host " + Quoted(address.host) + " is not UTF-8");
+  return std::unexpected("the host " + Quoted(address.host) + " is not UTF-8");
 }
 
 Validation<> ValidateInitialMembers(const Members& members) {
   if (members.size() > raft::kMaxMembers) {
-    return tl::make_unexpected(
+    return std::unexpected(
         fmt::format("{} members; the limit is {}", members.size(), raft::kMaxMembers));
   }
   for (auto i = members.begin(); i != members.end(); ++i) {
     if (auto valid = ValidatePublishedHost(i->second); !valid) return valid;
     for (auto j = std::next(i); j != members.end(); ++j) {
       if (i->second == j->second) {
-        return tl::make_unexpected(fmt::format("members {} and {} have the same address {}",
-                                               i->first, j->first, i->second.ToString()));
+        return std::unexpected(fmt::format("members {} and {} have the same address {}", i->first,
+                                           j->first, i->second.ToString()));
       }
     }
   }
@@ -271,7 +271,7 @@ Parsed<ServerOptions> BuildOptions(const Flags& flags,
   CompleteEtcd(flags, errors, options);
   CompleteHttp(flags, errors, options);
   CompleteTuning(flags, errors, options);
-  if (!errors.first().empty()) return tl::make_unexpected(errors.first());
+  if (!errors.first().empty()) return std::unexpected(errors.first());
   return options;
 }
 

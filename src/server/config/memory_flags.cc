@@ -41,7 +41,7 @@ Validation<> ApplyMemoryFlags(const memory::Sizes& sizes, ServerOptions& options
   LowerForTests("JEPSEN_CACHED_BYTES", options.replica.raft.max_cached_bytes);
   if (plan.total() <= plan.budget) return {};
   const std::uint64_t missing_mebibytes = ((plan.total() - plan.budget) >> 20) + 1;
-  return tl::make_unexpected(
+  return std::unexpected(
       "'" + options.settings.at("memory") + "' is " + std::to_string(missing_mebibytes) +
       "MiB too small for --cache-bytes, --memtable-bytes, --watch-bytes and --max-client-bytes. "
       "Raise it, or lower or omit those");

@@ -121,7 +121,7 @@ bool IsPublicPath(std::string_view path) {
 Validation<const char*> ValidateViewer(const HttpRequest& request,
                                        const gateway::AccessRules& rules) {
   if (!gateway::IsAllowedAddress(request.remote_address, rules)) {
-    return tl::make_unexpected(
+    return std::unexpected(
         "other machines get only /metrics, /healthz, /readyz and /status. For the console and the "
         "node documents, use a loopback address such as 127.0.0.1, or start the node with "
         "--http-api");
@@ -166,7 +166,7 @@ void HttpRouter::OnServing(Node node) {
 
 Validation<HttpReply> HttpRouter::ValidateBodyAllowed(std::size_t thread,
                                                       const HttpRequest& request) const {
-  if (!HttpApi::Owns(request.path())) return tl::make_unexpected(OnlyGetAndHeadReply());
+  if (!HttpApi::Owns(request.path())) return std::unexpected(OnlyGetAndHeadReply());
   apis_[thread]->ChargeToUser(request);
   return apis_[thread]->ValidateCaller(request);
 }
@@ -303,14 +303,14 @@ HttpReply HttpRouter::ServeDocument(std::string_view path, const std::string& us
 Validation<HttpReply> HttpRouter::ValidateAdmin(const std::string& user) const {
   const auto access = node_->replica.state().access();
   if (node_->service.HasStalePermissions(user)) {
-    return tl::make_unexpected(
+    return std::unexpected(
         HttpReply{.status = 503,
                   .body = "this node cannot confirm your permissions until it has caught up with "
                           "the cluster. Retry, or use a member certificate\n"});
   }
   const bool lacks_certificate = user.empty() && client_options().relies_on_access_control;
   if (lacks_certificate || (access != nullptr && access->enforced && !access->IsAdmin(user))) {
-    return tl::make_unexpected(HttpReply{
+    return std::unexpected(HttpReply{
         .status = 403, .body = "this path requires an administrator or member certificate\n"});
   }
   return {};

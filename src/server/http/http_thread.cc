@@ -182,7 +182,7 @@ Validation<const char*> HttpThread::ValidateAccess(const tls::Stream& stream,
 Validation<HttpReply> HttpThread::ValidateHeader(const HttpConnection& connection, bool has_body) {
   const HttpRequest& request = connection.request();
   if (auto valid = ValidateAccess(connection.stream(), request); !valid) {
-    return tl::make_unexpected(gateway::ErrorReply(403, "FORBIDDEN", valid.error()));
+    return std::unexpected(gateway::ErrorReply(403, "FORBIDDEN", valid.error()));
   }
   return has_body ? settings_.callbacks.validate_body(number_, request) : Validation<HttpReply>();
 }
@@ -225,14 +225,14 @@ void HttpThread::Serve(const HttpRequest& request, HttpReplyCallback respond) {
   settings_.callbacks.serve(number_, request, std::move(respond));
 }
 
-tl::unexpected<HttpReply> HttpThread::RejectOverLimit(const HttpConnection& connection,
-                                                      HttpLoad::Limit limit,
-                                                      const std::string& reason) {
+std::unexpected<HttpReply> HttpThread::RejectOverLimit(const HttpConnection& connection,
+                                                       HttpLoad::Limit limit,
+                                                       const std::string& reason) {
   load_.CountRejection(limit);
   LogRejection(connection.request(), reason);
   HttpReply reply = gateway::OverloadedReply(reason);
-  if (!http_api::IsKeyedWrite(connection.request())) return tl::make_unexpected(std::move(reply));
-  return tl::make_unexpected(http_api::IncludeEarlierAttempts(std::move(reply)));
+  if (!http_api::IsKeyedWrite(connection.request())) return std::unexpected(std::move(reply));
+  return std::unexpected(http_api::IncludeEarlierAttempts(std::move(reply)));
 }
 
 void HttpThread::LogRejection(const HttpRequest& request, const std::string& reason) {

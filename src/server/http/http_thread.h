@@ -92,8 +92,8 @@ class HttpThread final : private HttpConnection::Owner {
   void ForEachConnection(const std::function<void(PortConnection&)>& visit);
   void Sweep();
   void ReclaimMemory(PortConnection::Clock::time_point now);
-  tl::unexpected<HttpReply> RejectOverLimit(const HttpConnection& connection, HttpLoad::Limit limit,
-                                            const std::string& reason);
+  std::unexpected<HttpReply> RejectOverLimit(const HttpConnection& connection,
+                                             HttpLoad::Limit limit, const std::string& reason);
   void LogRejection(const HttpRequest& request, const std::string& reason);
   void LogFailedLogin(const boost::asio::ip::address& from, std::string_view reason);
 

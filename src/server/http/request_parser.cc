@@ -28,13 +28,13 @@ std::string_view View(boost::beast::string_view text) {
   return {text.data(), text.size()};
 }
 
-tl::unexpected<HttpReply> RejectRequest(unsigned status, std::string_view code,
-                                        const std::string& reason) {
-  return tl::make_unexpected(gateway::ErrorReply(status, code, reason));
+std::unexpected<HttpReply> RejectRequest(unsigned status, std::string_view code,
+                                         const std::string& reason) {
+  return std::unexpected(gateway::ErrorReply(status, code, reason));
 }
 
-tl::unexpected<HttpReply> RejectUnparsable(const boost::system::error_code& error,
-                                           std::uint64_t body_limit) {
+std::unexpected<HttpReply> RejectUnparsable(const boost::system::error_code& error,
+                                            std::uint64_t body_limit) {
   if (error == http::error::header_limit) {
     return RejectRequest(
         413, "TOO_LARGE",
@@ -169,7 +169,7 @@ void HttpRequestParser::Reset() {
 
 // Counts the consumed bytes, because Beast limits neither headers that arrive line by line nor
 // chunk extensions and trailers.
-tl::expected<HttpRequestParser::Progress, HttpReply> HttpRequestParser::Parse(
+std::expected<HttpRequestParser::Progress, HttpReply> HttpRequestParser::Parse(
     HttpRequest& request) {
   State::Parser& parser = state_->parser();
   const bool in_body = state_->valid_header;
@@ -203,7 +203,7 @@ tl::expected<HttpRequestParser::Progress, HttpReply> HttpRequestParser::Parse(
   }
   auto valid = ValidateHeaderFields(parser);
   if (valid) valid = ConvertAbsoluteTarget(parser.get());
-  if (!valid) return tl::make_unexpected(std::move(valid.error()));
+  if (!valid) return std::unexpected(std::move(valid.error()));
   CopyHeader(parser.get(), request);
   state_->valid_header = true;
   parser.eager(true);

@@ -4,9 +4,9 @@
 #include <boost/asio/buffer.hpp>
 #include <cstddef>
 #include <cstdint>
+#include <expected>
 #include <memory>
 #include <string_view>
-#include <tl/expected.hpp>
 
 #include "src/gateway/message/message.h"
 #include "src/server/http/http_limits.h"
@@ -34,7 +34,7 @@ class HttpRequestParser {
   void Reset();
   // Parses the input up to the end of the header, and after that up to the end of the body. Sets
   // the method, target, headers and body of `request`. An error is the connection's last reply.
-  tl::expected<Progress, HttpReply> Parse(HttpRequest& request);
+  std::expected<Progress, HttpReply> Parse(HttpRequest& request);
 
   // The rest describes the current request.
 

@@ -16,7 +16,7 @@ namespace {
 constexpr std::chrono::seconds kCertificateCheckInterval{5};
 
 struct CertificateCheck {
-  tl::expected<bool, std::string> reloaded;
+  std::expected<bool, std::string> reloaded;
   tls::Expiries expiries;
 };
 

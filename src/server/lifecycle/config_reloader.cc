@@ -53,7 +53,7 @@ void ConfigReloader::ReloadOptions() {
 
 Validation<> ConfigReloader::ValidateReloaded(
     const storage::Result<ServerOptions>& reloaded) const {
-  if (!reloaded) return tl::make_unexpected(reloaded.error().message);
+  if (!reloaded) return std::unexpected(reloaded.error().message);
   return deps_.exposure.After(*reloaded).Validate();
 }
 

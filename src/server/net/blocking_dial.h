@@ -39,9 +39,9 @@ inline std::vector<HostPort> LookUpAndWait(const HostPort& address,
 }
 
 // Runs `io`, which must have no other work. The error is the reason for the failure.
-inline tl::expected<Dialer::Socket, std::string> DialAndWait(boost::asio::io_context& io,
-                                                             const HostPort& address,
-                                                             std::chrono::milliseconds timeout) {
+inline std::expected<Dialer::Socket, std::string> DialAndWait(boost::asio::io_context& io,
+                                                              const HostPort& address,
+                                                              std::chrono::milliseconds timeout) {
   Dialer::Socket connected(io);
   std::string failure;
   Dialer dialer(io);
@@ -51,7 +51,7 @@ inline tl::expected<Dialer::Socket, std::string> DialAndWait(boost::asio::io_con
   });
   io.run();
   io.restart();
-  if (!failure.empty()) return tl::make_unexpected(failure);
+  if (!failure.empty()) return std::unexpected(failure);
   return connected;
 }
 

@@ -15,7 +15,7 @@ using Tcp = boost::asio::ip::tcp;
 using boost::system::error_code;
 constexpr std::chrono::milliseconds kRetryAccept{100};
 
-tl::unexpected<storage::Error> CannotListen(storage::ErrorCode code, const HostPort& address,
+std::unexpected<storage::Error> CannotListen(storage::ErrorCode code, const HostPort& address,
                                             const std::string& what, const std::string& why) {
   return storage::Fail(code, "cannot listen on " + what + " " + address.ToString() + ": " + why);
 }
@@ -32,7 +32,7 @@ bool IsUnassigned(const error_code& error) {
          error == boost::asio::error::no_such_device;
 }
 
-tl::unexpected<storage::Error> SocketFailure(const HostPort& address, const std::string& what,
+std::unexpected<storage::Error> SocketFailure(const HostPort& address, const std::string& what,
                                              const error_code& error) {
   using storage::ErrorCode;
   if (error == boost::asio::error::address_in_use) {

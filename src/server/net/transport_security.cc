@@ -101,7 +101,7 @@ std::string TransportSecurity::UserOf(const tls::Stream& stream) {
 Validation<const char*> TransportSecurity::ValidateEncryption(const tls::Stream& stream) const {
   if (credentials_ == nullptr || stream.secure() || options_.allow_plaintext) return {};
   if (stream.is_pipe()) return {};
-  return tl::make_unexpected("this port requires TLS, but the connection is plaintext");
+  return std::unexpected("this port requires TLS, but the connection is plaintext");
 }
 
 Validation<const char*> TransportSecurity::ValidateHttpAccess(const tls::Stream& stream,
@@ -115,20 +115,20 @@ Validation<const char*> TransportSecurity::ValidateHttpAccess(const tls::Stream&
     if (path == "/version" || path == "/health" || path.starts_with("/livez") ||
         path.starts_with("/readyz"))
       return {};
-    return tl::make_unexpected(
+    return std::unexpected(
         "a client certificate is required, except for /version, /health, /livez and /readyz");
   }
   if (path == "/healthz" || path == "/readyz" || path == "/metrics") return {};
-  return tl::make_unexpected(
+  return std::unexpected(
       "a client certificate is required for all paths except /healthz, /readyz and /metrics");
 }
 
 Validation<> TransportSecurity::ValidateMemberId(const tls::Stream& stream,
                                                  raft::NodeId member) const {
-  if (auto valid = ValidateEncryption(stream); !valid) return tl::make_unexpected(valid.error());
+  if (auto valid = ValidateEncryption(stream); !valid) return std::unexpected(valid.error());
   const auto& certificate = stream.peer_certificate();
   if (!certificate || !certificate->identity || certificate->identity->member == member) return {};
-  return tl::make_unexpected(
+  return std::unexpected(
       fmt::format("the peer has the certificate of member {}, but claims to be member {}",
                   certificate->identity->member, member));
 }
@@ -136,7 +136,7 @@ Validation<> TransportSecurity::ValidateMemberId(const tls::Stream& stream,
 Validation<const char*> TransportSecurity::ValidateForUsers(
     const storage::AccessPolicy* access) const {
   if (access == nullptr || !access->enforced || authenticates()) return {};
-  return tl::make_unexpected(
+  return std::unexpected(
       "access control is on, but nobody can authenticate without member certificates. Set "
       "--tls-authority, --tls-certificate and --tls-key on every node (docs/operations/tls.md)");
 }
@@ -173,12 +173,12 @@ std::optional<tls::Expiries> TransportSecurity::FindExpiries() const {
   return tls::FindExpiries(*credentials_->Get());
 }
 
-tl::expected<bool, std::string> TransportSecurity::Reload() const {
+std::expected<bool, std::string> TransportSecurity::Reload() const {
   if (credentials_ == nullptr) return false;
   return credentials_->Reload();
 }
 
-tl::expected<bool, std::string> TransportSecurity::ReloadIfStable() const {
+std::expected<bool, std::string> TransportSecurity::ReloadIfStable() const {
   if (credentials_ == nullptr) return false;
   return credentials_->ReloadIfStable();
 }

@@ -95,8 +95,8 @@ class TransportSecurity {
   // Those that were presented on accepted connections.
   ClientCertificates& client_certificates() const { return *clients_; }
   // Both reload changed files, as in tls::ReloadableCredentials, and block on the disk.
-  tl::expected<bool, std::string> ReloadIfStable() const;
-  tl::expected<bool, std::string> Reload() const;
+  std::expected<bool, std::string> ReloadIfStable() const;
+  std::expected<bool, std::string> Reload() const;
 
  private:
   tls::Stream AcceptTls(boost::asio::ip::tcp::socket socket, Port port) const;

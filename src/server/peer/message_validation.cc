@@ -27,16 +27,16 @@ Validation<const char*> ValidatePeerMessage(const raft::Raft& core, const raft::
                            std::holds_alternative<raft::SnapshotOffer>(message.body);
   const bool leading_same_term = message.term == core.term() && core.role() == raft::Role::kLeader;
   if (from_leader && leading_same_term) {
-    return tl::make_unexpected(
+    return std::unexpected(
         "the peer claims to be the leader in a term in which this node is the leader");
   }
   if (append != nullptr && ContradictsCommittedEntries(core, *append)) {
-    return tl::make_unexpected("the leader contradicts committed entries");
+    return std::unexpected("the leader contradicts committed entries");
   }
   const auto* reply = std::get_if<raft::AppendReply>(&message.body);
   if (reply != nullptr && leading_same_term && reply->accepted &&
       reply->verified > core.log().last()) {
-    return tl::make_unexpected("the peer acknowledged entries that this node does not have");
+    return std::unexpected("the peer acknowledged entries that this node does not have");
   }
   return {};
 }

@@ -10,8 +10,8 @@ Validation<> ValidateZone(std::string_view zone) {
            c == '_' || c == '.';
   };
   if (zone.size() <= kMaxZoneBytes && std::ranges::all_of(zone, allowed)) return {};
-  return tl::make_unexpected("expected up to " + std::to_string(kMaxZoneBytes) +
-                             " letters, digits, '-', '_' or '.', such as eu-west-1");
+  return std::unexpected("expected up to " + std::to_string(kMaxZoneBytes) +
+                         " letters, digits, '-', '_' or '.', such as eu-west-1");
 }
 
 }  // namespace quorate::server

@@ -24,11 +24,12 @@ inline Parsed<PortUrl> ParsePortUrl(std::string_view text) {
   if (const std::size_t end = text.find(kSeparator); end != std::string_view::npos) {
     scheme = text.substr(0, end);
     if (scheme != "http" && scheme != "https") {
-      return tl::make_unexpected(Quoted(text) + " has an unknown scheme: use http:// or https://");
+      return std::unexpected(Quoted(text) + " has an unknown scheme: use http:// or https://");
     }
     text.remove_prefix(end + kSeparator.size());
   }
-  return ParseHostPort(text).map([&](const HostPort& address) { return PortUrl{scheme, address}; });
+  return ParseHostPort(text).transform(
+      [&](const HostPort& address) { return PortUrl{scheme, address}; });
 }
 
 // Returns an empty string unless `text` is a URL with a scheme.

@@ -25,18 +25,18 @@ using wire::Command;
 constexpr std::size_t kMaxHashBytes = 64;
 
 Validation<wire::Error> Invalid(std::string message) {
-  return tl::make_unexpected(MakeError(wire::INVALID, std::move(message)));
+  return std::unexpected(MakeError(wire::INVALID, std::move(message)));
 }
 
 Validation<wire::Error> ValidateSize(std::string_view what, std::size_t bytes, std::size_t limit) {
   if (bytes <= limit) return {};
-  return tl::make_unexpected(MakeError(
+  return std::unexpected(MakeError(
       wire::TOO_LARGE, fmt::format("the {} has {} bytes; the limit is {}", what, bytes, limit),
       OverLimit{bytes, limit}));
 }
 
 Validation<wire::Error> TooManyAccessNames(std::string_view what, std::size_t count) {
-  return tl::make_unexpected(MakeError(
+  return std::unexpected(MakeError(
       wire::TOO_LARGE, fmt::format("{} {}; the limit is {}", count, what, wire::kMaxAccessNames),
       OverLimit{count, wire::kMaxAccessNames}));
 }
@@ -124,7 +124,7 @@ Validation<wire::Error> Validate(const wire::Operation& operation, bool has_sess
     case wire::Operation::OPERATION_NOT_SET:
       break;
   }
-  return tl::make_unexpected(MakeError(
+  return std::unexpected(MakeError(
       wire::UNSUPPORTED, "the operation is empty, or its type is unknown to this version"));
 }
 
@@ -144,7 +144,7 @@ Validation<wire::Error> Validate(const wire::Transaction& transaction, bool has_
   if (parts == 0)
     return Invalid("the transaction is empty, but it needs at least one comparison or operation");
   if (parts > wire::kMaxTransactionParts) {
-    return tl::make_unexpected(
+    return std::unexpected(
         MakeError(wire::TOO_LARGE,
                   fmt::format("the transaction has {} comparisons and operations; the limit is {}",
                               parts, wire::kMaxTransactionParts),
@@ -218,7 +218,7 @@ Validation<wire::Error> Validate(const wire::User& user) {
 Validation<wire::Error> ValidateRangeGrants(const wire::Role& role) {
   const auto count = static_cast<std::size_t>(role.ranges_size());
   if (count > wire::kMaxRangeGrants) {
-    return tl::make_unexpected(MakeError(
+    return std::unexpected(MakeError(
         wire::TOO_LARGE,
         fmt::format("{} ranges in one role; the limit is {}", count, wire::kMaxRangeGrants),
         OverLimit{count, wire::kMaxRangeGrants}));
@@ -337,7 +337,7 @@ Validation<wire::Error> Validate(const wire::Verify& verify) {
 Validation<wire::Error> Validate(const wire::RevokeSessions& revoke) {
   const auto ids = static_cast<std::size_t>(revoke.id_size());
   if (ids > wire::kMaxSessions) {
-    return tl::make_unexpected(MakeError(
+    return std::unexpected(MakeError(
         wire::TOO_LARGE,
         fmt::format("the request has {} session IDs, but the limit is {}", ids, wire::kMaxSessions),
         OverLimit{ids, wire::kMaxSessions}));
@@ -352,8 +352,7 @@ Validation<wire::Error> Validate(const wire::RangeTransaction& transaction) {
   const auto valid = storage::ValidateShape(transaction);
   if (valid) return {};
   const storage::ShapeError& error = valid.error();
-  return tl::make_unexpected(
-      MakeError(error.code, error.message, OverLimit{error.size, error.limit}));
+  return std::unexpected(MakeError(error.code, error.message, OverLimit{error.size, error.limit}));
 }
 
 Validation<wire::Error> Validate(const wire::ChangeHistory& change) {
@@ -470,7 +469,7 @@ Validation<wire::Error> ValidateOperation(const Command& command, std::size_t en
     case Command::OPERATION_NOT_SET:
       break;
   }
-  return tl::make_unexpected(
+  return std::unexpected(
       MakeError(wire::UNSUPPORTED, "the command is empty, or its type is unknown to this version"));
 }
 
@@ -485,7 +484,7 @@ Validation<wire::Error> ValidateKey(std::string_view key) {
 }
 
 Validation<wire::Error> ValidateCommand(const Command& command, std::string_view encoded) {
-  if (!KnowsEveryField(encoded)) return tl::make_unexpected(UnknownCommandField());
+  if (!KnowsEveryField(encoded)) return std::unexpected(UnknownCommandField());
   if (auto valid = ValidateOperation(command, encoded.size()); !valid) return valid;
   if (command.stamp_us() != 0) return Invalid("stamp_us is set by the leader, not by clients");
   if (!command.user().empty()) return Invalid("user is set by nodes, not by clients");

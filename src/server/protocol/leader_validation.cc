@@ -27,7 +27,7 @@ Validation<wire::Error> ValidateIncarnation(const wire::Command& command, std::u
     return current != 0 && named != 0 && named != current;
   };
   if (const std::uint64_t opened_in = IncarnationOf(command); differs(opened_in)) {
-    return tl::make_unexpected(MakeError(
+    return std::unexpected(MakeError(
         wire::SESSION_EXPIRED,
         fmt::format("the session was opened in incarnation {:016x}, and the cluster has since been "
                     "recreated or restored from a backup. This attempt was not executed: open a "
@@ -35,7 +35,7 @@ Validation<wire::Error> ValidateIncarnation(const wire::Command& command, std::u
                     opened_in)));
   }
   if (const std::uint64_t named = command.compact_history().incarnation(); differs(named)) {
-    return tl::make_unexpected(MakeError(
+    return std::unexpected(MakeError(
         wire::DIVERGED,
         fmt::format("the token is from incarnation {:016x}, but this cluster is incarnation "
                     "{:016x}. The cluster was restored from a backup or recreated, so discard the "
@@ -92,7 +92,7 @@ Validation<wire::Error> ValidateFeatureVersion(const wire::Command& command,
   if (active >= raft::kFeatureVersion) return {};
   const RequiredFeature required = RequiredFeatureOf(command);
   if (active >= required.version) return {};
-  return tl::make_unexpected(MakeError(
+  return std::unexpected(MakeError(
       wire::UNSUPPORTED, wire::CAUSE_FEATURE_VERSION,
       fmt::format("{} requires {}", required.name, MissingFeatureReason(core, required.version))));
 }

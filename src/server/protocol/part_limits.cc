@@ -22,7 +22,7 @@ constexpr std::size_t kMinItemBytes = 2;  // a tag and a length
 
 Validation<wire::Error> TooManyParts(wire::Code code, std::string_view what, std::size_t count,
                                      std::size_t limit) {
-  return tl::make_unexpected(
+  return std::unexpected(
       MakeError(code, fmt::format("the command has {} {}; the limit is {}", count, what, limit),
                 OverLimit{count, limit}));
 }
@@ -73,7 +73,7 @@ Validation<wire::Error> ParseFirstUsersAndRoles(std::string_view change, wire::C
       return message->ParseFromArray(bytes.data(), static_cast<int>(bytes.size()));
     };
     if (!(is_user ? parse(start.add_users()) : parse(start.add_roles()))) {
-      return tl::make_unexpected(MalformedCommand());
+      return std::unexpected(MalformedCommand());
     }
   }
   return {};
@@ -111,8 +111,8 @@ void ParseOperationKind(std::string_view encoded, wire::Command& command) {
 Validation<wire::Error> ValidateUnparsed(const wire::Command& kind,
                                          const wire::FieldCounts& counted,
                                          std::string_view encoded) {
-  if (counted.malformed) return tl::make_unexpected(MalformedCommand());
-  if (counted.unknown) return tl::make_unexpected(UnknownCommandField());
+  if (counted.malformed) return std::unexpected(MalformedCommand());
+  if (counted.unknown) return std::unexpected(UnknownCommandField());
   if (kind.has_change_access()) return ValidateStartOfAccessChange(encoded);
   if (counted.list_items > kMaxListItems) {
     return ListTooLong(kind.operation_case(), counted.list_items);

@@ -224,7 +224,7 @@ wire::Error UnknownClusterError(const raft::Raft& core, const wire::Freshness& f
 Validation<wire::Error> ValidateFreshness(const wire::Freshness& freshness,
                                           const Replica& replica) {
   if (freshness.max_age_us() > wire::kMaxAgeUs) {
-    return tl::make_unexpected(MakeError(
+    return std::unexpected(MakeError(
         wire::INVALID,
         fmt::format(
             "max_age is {} us, but the limit is {} us (one day). Use an eventual read instead",
@@ -232,24 +232,24 @@ Validation<wire::Error> ValidateFreshness(const wire::Freshness& freshness,
         OverLimit{freshness.max_age_us(), wire::kMaxAgeUs}));
   }
   if (freshness.has_max_lag() && freshness.max_age_us() == 0) {
-    return tl::make_unexpected(MakeError(wire::INVALID, "max_lag requires a max_age_us above 0"));
+    return std::unexpected(MakeError(wire::INVALID, "max_lag requires a max_age_us above 0"));
   }
   if (!wire::OnUnmet_IsValid(freshness.on_unmet())) {
-    return tl::make_unexpected(MakeError(
+    return std::unexpected(MakeError(
         wire::INVALID,
         fmt::format("on_unmet is {}, but must be 0 (wait), 1 (refuse) or 2 (serve anyway)",
                     static_cast<int>(freshness.on_unmet()))));
   }
   if (const char* reason = freshness.has_as_of() ? InvalidAsOfReason(freshness) : nullptr) {
-    return tl::make_unexpected(MakeError(wire::INVALID, reason));
+    return std::unexpected(MakeError(wire::INVALID, reason));
   }
   const std::uint64_t token_cluster = RequiredToken(freshness).cluster_id();
   const std::uint64_t cluster_id = replica.cluster_id();
   if (token_cluster != 0 && cluster_id == 0) {
-    return tl::make_unexpected(UnknownClusterError(replica.core(), freshness));
+    return std::unexpected(UnknownClusterError(replica.core(), freshness));
   }
   if (token_cluster != 0 && token_cluster != cluster_id) {
-    return tl::make_unexpected(
+    return std::unexpected(
         MakeError(wire::DIVERGED,
                   fmt::format("the {} is from cluster {:016x}, but this is cluster "
                               "{:016x}. Discard the token",

@@ -22,7 +22,7 @@ Validation<wire::Error> ValidateSessionMemory(const wire::SessionRef& session,
   if (!IsPipelined(session) || memory.held_bytes < allowed) return {};
   const bool large_user = memory.by_user && memory.held_bytes >= memory.max_bytes / 8;
   if (!large_user && session.seq() - session.acked_below() < kGuaranteedSessionWindow) return {};
-  return tl::make_unexpected(
+  return std::unexpected(
       MakeError(wire::OVERLOADED,
                 "this client's cached replies exceed its share of --memory. Wait for the "
                 "session's earlier writes, and retry",

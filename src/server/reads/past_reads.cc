@@ -11,7 +11,7 @@ namespace quorate::server {
 
 Validation<wire::Error> ValidateCovered(const storage::HistoryStatus& history, bool covered) {
   if (covered) return {};
-  return tl::make_unexpected(history.enabled ? OutsideHistoryPrefix() : HistoryIsOff());
+  return std::unexpected(history.enabled ? OutsideHistoryPrefix() : HistoryIsOff());
 }
 
 Validation<wire::Error> ValidatePastRead(const storage::HistoryStatus& history, bool covered,
@@ -19,7 +19,7 @@ Validation<wire::Error> ValidatePastRead(const storage::HistoryStatus& history, 
   if (auto valid = ValidateCovered(history, covered); !valid) return valid;
   const raft::Index floor = history.FloorFor(index);
   if (index >= floor) return {};
-  return tl::make_unexpected(MakeError(
+  return std::unexpected(MakeError(
       wire::COMPACTED, wire::CAUSE_BELOW_FLOOR,
       fmt::format("index {} is below the history floor, which is {}. Read as of a newer index. "
                   "`quorate history status` shows the retention",

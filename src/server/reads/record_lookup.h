@@ -39,7 +39,7 @@ class RecordLookup : public Lookup {
  private:
   template <typename Value>
   bool Succeeded(const storage::Result<Value>& result) {
-    if (!result) status = tl::make_unexpected(result.error());
+    if (!result) status = std::unexpected(result.error());
     return result.has_value();
   }
 

@@ -121,7 +121,7 @@ Validation<wire::Error> RequestTracker::ValidateInFlight(const Request& request)
       client.in_flight_requests < max_requests) {
     return {};
   }
-  return tl::make_unexpected(
+  return std::unexpected(
       MakeError(wire::OVERLOADED,
                 fmt::format("{} requests of {} bytes are in flight on this connection, and the "
                             "limits are {} requests and {} bytes. Wait for responses",

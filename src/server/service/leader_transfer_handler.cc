@@ -57,7 +57,7 @@ bool LeaderTransferHandler::Advance(Transfer& transfer) {
 Validation<wire::Error> LeaderTransferHandler::Start(Transfer& transfer) {
   const raft::Raft& core = deps_.replica.core();
   if (core.role() != raft::Role::kLeader) {
-    return tl::make_unexpected(
+    return std::unexpected(
         deps_.responder.NotLeaderError("only the leader can transfer leadership"));
   }
   const bool done =
@@ -72,7 +72,7 @@ Validation<wire::Error> LeaderTransferHandler::Start(Transfer& transfer) {
   }
   const auto started = deps_.replica.TransferLeadership(transfer.to);
   if (const auto* rejection = std::get_if<raft::ChangeRejection>(&started)) {
-    return tl::make_unexpected(MembershipError(*rejection, core));
+    return std::unexpected(MembershipError(*rejection, core));
   }
   transfer.successor = std::get<raft::NodeId>(started);
   return {};
@@ -83,13 +83,13 @@ Validation<wire::Error> LeaderTransferHandler::ValidateOutcome(const Transfer& t
   const bool wanted = transfer.to == raft::kNoNode || core.leader() == transfer.to;
   if (core.role() != raft::Role::kLeader) {
     if (wanted) return {};
-    return tl::make_unexpected(deps_.responder.NotLeaderError(
+    return std::unexpected(deps_.responder.NotLeaderError(
         fmt::format("member {} was elected instead", core.leader())));
   }
   if (transfer.successor == core.id()) return {};
   const auto peer = core.progress().find(transfer.successor);
   const raft::Index match = peer == core.progress().end() ? 0 : peer->second.match;
-  return tl::make_unexpected(
+  return std::unexpected(
       MakeError(wire::NOT_NOW,
                 fmt::format("member {} did not take over in time, so member {} remains the leader. "
                             "The target was {} entries behind",

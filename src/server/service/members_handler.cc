@@ -57,24 +57,24 @@ Validation<> ValidateMemberChange(const wire::MemberChange& change,
                                   std::set<std::uint64_t>& named) {
   const bool known = wire::MemberChange::Kind_IsValid(change.kind());
   if (!known || change.kind() == wire::MemberChange::NONE) {
-    return tl::make_unexpected(
+    return std::unexpected(
         fmt::format("unknown membership change kind {}", static_cast<int>(change.kind())));
   }
   if (change.id() == 0 && !IsClusterWide(change.kind())) {
-    return tl::make_unexpected("member IDs start at 1");
+    return std::unexpected("member IDs start at 1");
   }
   if (!named.insert(change.id()).second) {
-    return tl::make_unexpected(
+    return std::unexpected(
         fmt::format("member {} is listed twice: change it in two steps", change.id()));
   }
   if (change.kind() == wire::MemberChange::RENEW && !ParseDirectory(change.directory())) {
-    return tl::make_unexpected(fmt::format("'{}' is not a data directory ID", change.directory()));
+    return std::unexpected(fmt::format("'{}' is not a data directory ID", change.directory()));
   }
   const bool needs_address =
       change.kind() == wire::MemberChange::ADD || change.kind() == wire::MemberChange::MOVE;
   const auto address = ParseHostPort(change.address());
   if (!needs_address || address) return {};
-  return tl::make_unexpected(fmt::format("member {}: {}", change.id(), address.error()));
+  return std::unexpected(fmt::format("member {}: {}", change.id(), address.error()));
 }
 
 raft::MemberChange MemberChangeFromWire(const wire::MemberChange& change) {
@@ -189,7 +189,7 @@ bool MembersHandler::Advance(Change& change) {
 Validation<wire::Error> MembersHandler::Propose(const Change& change) {
   const raft::Raft& core = deps_.replica.core();
   if (core.role() != raft::Role::kLeader) {
-    return tl::make_unexpected(
+    return std::unexpected(
         deps_.responder.NotLeaderError("only the leader can change the membership"));
   }
   Changes remaining;
@@ -200,7 +200,7 @@ Validation<wire::Error> MembersHandler::Propose(const Change& change) {
   const auto result = deps_.replica.ChangeMembers(remaining, change.force);
   const auto* rejection = std::get_if<raft::ChangeRejection>(&result);
   if (rejection == nullptr) return {};
-  return tl::make_unexpected(MembershipError(*rejection, core));
+  return std::unexpected(MembershipError(*rejection, core));
 }
 
 void MembersHandler::Reply(const Request& request) const {

@@ -55,15 +55,15 @@ wire::Error TooManyKeys(std::size_t count) {
 Validation<wire::Error> ValidateMultiGet(const wire::MultiGetRequest& multi_get) {
   const auto count = static_cast<std::size_t>(multi_get.keys_size());
   if (count == 0) {
-    return tl::make_unexpected(MakeError(wire::INVALID, "a multi-get requires at least one key"));
+    return std::unexpected(MakeError(wire::INVALID, "a multi-get requires at least one key"));
   }
-  if (count > wire::kMaxMultiGetKeys) return tl::make_unexpected(TooManyKeys(count));
+  if (count > wire::kMaxMultiGetKeys) return std::unexpected(TooManyKeys(count));
   std::size_t bytes = 0;
   for (const std::string& key : multi_get.keys()) {
     if (auto valid = ValidateKey(key); !valid) return valid;
     bytes += key.size();
   }
-  if (bytes > wire::kMaxMultiGetBytes) return tl::make_unexpected(TooManyBytes(bytes));
+  if (bytes > wire::kMaxMultiGetBytes) return std::unexpected(TooManyBytes(bytes));
   return {};
 }
 

@@ -100,7 +100,7 @@ Validation<wire::Error> SnapshotHandler::ValidateTake(const Request& request) co
   // Catching up may have changed the permissions.
   if (auto authorized = deps_.authorizer.Reauthorize(request); !authorized) return authorized;
   const auto busy = [](const char* text) {
-    return tl::make_unexpected(MakeError(wire::OVERLOADED, text));
+    return std::unexpected(MakeError(wire::OVERLOADED, text));
   };
   if (deps_.replica.snapshots().taking()) {
     return busy("this node is taking another snapshot. Retry when it is done");
@@ -198,20 +198,19 @@ void SnapshotHandler::HandleRead(const wire::Frame& frame, Request request) {
 
 void SnapshotHandler::OnChunk(std::uint64_t ticket, const SnapshotReply& chunk) {
   if (!chunk.gone) return AnswerRead(ticket, chunk.data.view());
-  AnswerRead(ticket, tl::make_unexpected(fmt::format(
+  AnswerRead(ticket, std::unexpected(fmt::format(
                          "node {} no longer has snapshot {:016x}, or the snapshot has no such file",
                          deps_.replica.core().id(), chunk.snapshot)));
 }
 
 void SnapshotHandler::OnRows(std::uint64_t ticket, const storage::Result<std::string>& rows) {
   if (rows) return AnswerRead(ticket, std::string_view(*rows));
-  AnswerRead(ticket,
-             tl::make_unexpected(fmt::format("node {} cannot read the snapshot: {}",
-                                             deps_.replica.core().id(), rows.error().message)));
+  AnswerRead(ticket, std::unexpected(fmt::format("node {} cannot read the snapshot: {}",
+                                                 deps_.replica.core().id(), rows.error().message)));
 }
 
 void SnapshotHandler::AnswerRead(std::uint64_t ticket,
-                                 const tl::expected<std::string_view, std::string>& chunk) {
+                                 const std::expected<std::string_view, std::string>& chunk) {
   --pending_chunks_;
   const PendingRequest* pending = deps_.requests.Find(ticket);
   if (pending == nullptr) return;  // its deadline has passed

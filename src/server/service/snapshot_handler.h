@@ -57,7 +57,7 @@ class SnapshotHandler {
   void OnChunk(std::uint64_t ticket, const SnapshotReply& chunk);
   void OnRows(std::uint64_t ticket, const storage::Result<std::string>& rows);
   // The error says why the chunk is not available.
-  void AnswerRead(std::uint64_t ticket, const tl::expected<std::string_view, std::string>& chunk);
+  void AnswerRead(std::uint64_t ticket, const std::expected<std::string_view, std::string>& chunk);
 
   const Deps deps_;
   raft::Time paced_until_{0};  // each snapshot of a limited user moves it forward by its cost

@@ -48,13 +48,13 @@ static_assert(storage::EncodedPage::kHeadroom >= ReplyBody::kHeadroom);
 Validation<wire::Error> ValidateWatch(const wire::WatchRequest& request) {
   const std::size_t longest = std::max(request.first().size(), request.last().size());
   if (longest > wire::kMaxKeyBytes + 1) {
-    return tl::make_unexpected(
+    return std::unexpected(
         MakeError(wire::TOO_LARGE,
                   fmt::format("range bounds are limited to {} bytes", wire::kMaxKeyBytes + 1),
                   OverLimit{longest, wire::kMaxKeyBytes + 1}));
   }
   if (!request.last().empty() && request.first() >= request.last()) {
-    return tl::make_unexpected(
+    return std::unexpected(
         MakeError(wire::INVALID, "the range is empty: `first` is not before `last`"));
   }
   return {};
@@ -154,7 +154,7 @@ class WatchHandler::ChangesLookup final : public Lookup {
       progress_ = *progress;
       RecheckCompaction(state->changes());
     } else {
-      status = tl::make_unexpected(progress.error());
+      status = std::unexpected(progress.error());
     }
   }
   std::size_t ResultBytes() const override { return progress_.bytes; }

@@ -60,9 +60,9 @@ Validation<storage::Error> ValidateOtherMembersAreDown(const Survivor& survivor,
   return {};
 }
 
-tl::unexpected<storage::Error> ConfirmationRequiredError(const Survivor& survivor,
-                                                         const std::string& uuid,
-                                                         const ServerOptions& options) {
+std::unexpected<storage::Error> ConfirmationRequiredError(const Survivor& survivor,
+                                                          const std::string& uuid,
+                                                          const ServerOptions& options) {
   const raft::Position end = survivor.end();
   return Fail(
       ErrorCode::kInvalid,

@@ -168,7 +168,7 @@ std::vector<JoinAnswer> CollectJoinAnswers(const ServerOptions& options,
 }
 
 // A name that lists both clusters may have an outdated record, so that failure is temporary.
-tl::unexpected<storage::Error> TwoClustersError(const JoinAnswer& one, const JoinAnswer& other) {
+std::unexpected<storage::Error> TwoClustersError(const JoinAnswer& one, const JoinAnswer& other) {
   const bool one_name = one.target.entry == other.target.entry;
   return storage::Fail(
       one_name ? storage::ErrorCode::kIo : storage::ErrorCode::kMismatch,

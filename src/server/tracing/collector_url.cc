@@ -21,7 +21,7 @@ std::string WithDefaultPort(std::string_view authority) {
 
 Parsed<CollectorUrl> ParseCollectorUrl(std::string_view text) {
   const auto fail = [text](const std::string& reason) {
-    return tl::make_unexpected(Quoted(text) + " " + reason);
+    return std::unexpected(Quoted(text) + " " + reason);
   };
   if (text.starts_with("https://")) {
     return fail(
@@ -34,7 +34,7 @@ Parsed<CollectorUrl> ParseCollectorUrl(std::string_view text) {
   const std::size_t slash = std::min(rest.find('/'), rest.size());
   const Parsed<HostPort> address = ParseHostPort(WithDefaultPort(rest.substr(0, slash)));
   if (rest.find_first_of("?#") < slash) return fail("needs a path before ? or #");
-  if (!address) return tl::make_unexpected(address.error());
+  if (!address) return std::unexpected(address.error());
   const std::string_view path = rest.substr(slash);
   if (!IsPath(path)) return fail("has an invalid URL path");
   return CollectorUrl{*address, std::string(path.size() > 1 ? path : kDefaultTracesPath)};

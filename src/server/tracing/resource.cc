@@ -23,12 +23,12 @@ Parsed<ResourceAttributes> ParseResourceAttributes(std::string_view text) {
   for (const std::string_view item : SplitList(text)) {
     const std::size_t equals = item.find('=');
     if (equals == std::string_view::npos || equals == 0) {
-      return tl::make_unexpected(Quoted(item) + " is not KEY=VALUE");
+      return std::unexpected(Quoted(item) + " is not KEY=VALUE");
     }
     const auto key = http_api::DecodePercent(Trimmed(item.substr(0, equals)));
     const auto value = http_api::DecodePercent(Trimmed(item.substr(equals + 1)));
     if (!key || !value || FindInvalidUtf8(*key) != std::string_view::npos) {
-      return tl::make_unexpected(Quoted(item) + " is not percent-encoded UTF-8");
+      return std::unexpected(Quoted(item) + " is not percent-encoded UTF-8");
     }
     attributes[*key] = *value;
   }

@@ -16,7 +16,7 @@ Validation<> TryReport(const Build& build) {
     build();
     return {};
   } catch (const std::exception& error) {
-    return tl::make_unexpected(std::string("this node cannot build the report: ") + error.what());
+    return std::unexpected(std::string("this node cannot build the report: ") + error.what());
   }
 }
 

@@ -73,7 +73,7 @@ class MeteredKeys final : public KeySpace {
   std::uint64_t stored() const { return stored_bytes_ / kValueBytesPerUnit; }
 
   Result<std::optional<Record>> Get(std::string_view key) const override {
-    return GetShared(key, /*with_value=*/true).map(CopyRecord);
+    return GetShared(key, /*with_value=*/true).transform(CopyRecord);
   }
   Result<std::optional<SharedRecord>> GetShared(std::string_view key,
                                                 bool with_value) const override;

@@ -69,7 +69,9 @@ Result<std::array<std::uint64_t, count>> ReadNumbers(const ReadableState& state,
 }
 
 Result<std::uint64_t> ReadUserBytes(const ReadableState& state, std::string_view user) {
-  return ReadNumbers<1>(state, Row(kUserRows, user)).map([](const auto& row) { return row[0]; });
+  return ReadNumbers<1>(state, Row(kUserRows, user)).transform([](const auto& row) {
+    return row[0];
+  });
 }
 
 template <typename... Numbers>
@@ -157,7 +159,7 @@ Result<std::vector<Queued>> ReadDue(const ReadableState& state, std::uint64_t cl
 }  // namespace idempotency
 
 Result<IdempotencyTotal> ReadIdempotencyTotal(const ReadableState& state) {
-  return idempotency::ReadNumbers<3>(state, idempotency::kTotalRow).map([](const auto& row) {
+  return idempotency::ReadNumbers<3>(state, idempotency::kTotalRow).transform([](const auto& row) {
     return IdempotencyTotal{row[0], row[1], row[2]};
   });
 }

@@ -24,7 +24,7 @@ class ChangeSet final : public KeySpace {
   explicit ChangeSet(const ReadableState& state) : state_(state) {}
 
   Result<std::optional<Record>> Get(std::string_view key) const override {
-    return GetShared(key, /*with_value=*/true).map(CopyRecord);
+    return GetShared(key, /*with_value=*/true).transform(CopyRecord);
   }
   Result<std::optional<SharedRecord>> GetShared(std::string_view key,
                                                 bool with_value) const override;

@@ -16,7 +16,7 @@ namespace {
 constexpr std::size_t kMaxCachedScanBytes = 64 << 20;
 constexpr std::size_t kScanReadaheadBytes = 32 << 10;
 
-tl::unexpected<Error> FailExpired() {
+std::unexpected<Error> FailExpired() {
   return Fail(ErrorCode::kExpired,
               "the scan expired because it kept too much memory in use while writes continued. "
               "Start it again");

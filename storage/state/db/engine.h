@@ -59,7 +59,7 @@ inline constexpr char kAppliedKey[] = "applied";
 inline constexpr char kConfigurationKey[] = "configuration";
 
 std::string EncodePosition(raft::Position position);
-tl::unexpected<Error> FailRocksDb(const rocksdb::Status& status, std::string_view doing);
+std::unexpected<Error> FailRocksDb(const rocksdb::Status& status, std::string_view doing);
 
 // Notes what RocksDB does in the background. Thread-safe.
 class EngineListener final : public rocksdb::EventListener {

@@ -21,7 +21,7 @@ constexpr std::size_t kRowBlockHeaderBytes = sizeof(RowPart) + sizeof(std::uint3
 // RocksDB's, which makes up for some of the matches that a faster search misses.
 constexpr int kLz4Acceleration = 4;
 
-tl::unexpected<Error> FailRowBlock() {
+std::unexpected<Error> FailRowBlock() {
   return Fail(ErrorCode::kCorrupt, "the backup has a malformed block of rows. Use another backup");
 }
 

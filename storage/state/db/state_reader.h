@@ -57,7 +57,7 @@ class StateReader final : public ReadableState {
       : engine_(engine), layers_(std::move(layers)), cache_(cache) {}
 
   Result<std::optional<Record>> Get(std::string_view key) const override {
-    return GetShared(key, /*with_value=*/true).map(CopyRecord);
+    return GetShared(key, /*with_value=*/true).transform(CopyRecord);
   }
   Result<std::optional<SharedRecord>> GetShared(std::string_view key,
                                                 bool with_value) const override;

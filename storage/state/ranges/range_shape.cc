@@ -17,7 +17,7 @@ using ShapeCheck = Validation<ShapeError>;
 constexpr std::size_t kMaxRangeBoundBytes = wire::kMaxKeyBytes + 1;
 
 ShapeCheck Misshapen(std::string message, wire::Code code = wire::INVALID) {
-  return tl::make_unexpected(ShapeError{code, std::move(message)});
+  return std::unexpected(ShapeError{code, std::move(message)});
 }
 
 ShapeCheck ValidateAmount(std::string_view what, std::size_t size, std::string_view unit,
@@ -25,7 +25,7 @@ ShapeCheck ValidateAmount(std::string_view what, std::size_t size, std::string_v
   if (size <= limit) return {};
   std::string message = "the " + std::string(what) + " has " + std::to_string(size) + " " +
                         std::string(unit) + "; the limit is " + std::to_string(limit);
-  return tl::make_unexpected(ShapeError{wire::TOO_LARGE, std::move(message), size, limit});
+  return std::unexpected(ShapeError{wire::TOO_LARGE, std::move(message), size, limit});
 }
 
 ShapeCheck ValidateSingleKey(std::string_view key) {

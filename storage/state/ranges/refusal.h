@@ -17,15 +17,15 @@ struct Refusal {
 
 // Forward() and QUORATE_RETURN_IF_ERROR pass on the failure of a Result or of a Checked.
 template <typename T = void>
-using Checked = tl::expected<T, std::variant<Error, Refusal>>;
+using Checked = std::expected<T, std::variant<Error, Refusal>>;
 
-inline tl::unexpected<Refusal> Refuse(Outcome outcome, std::uint64_t have = 0) {
-  return tl::make_unexpected(Refusal{outcome, have});
+inline std::unexpected<Refusal> Refuse(Outcome outcome, std::uint64_t have = 0) {
+  return std::unexpected(Refusal{outcome, have});
 }
 
 template <typename T>
-tl::unexpected<std::variant<Error, Refusal>> Forward(const Checked<T>& failed) {
-  return tl::make_unexpected(failed.error());
+std::unexpected<std::variant<Error, Refusal>> Forward(const Checked<T>& failed) {
+  return std::unexpected(failed.error());
 }
 
 // Returns the refusal as a value. Its outcome is kDone if the step has succeeded.
@@ -33,7 +33,7 @@ template <typename T>
 Result<Refusal> RefusalOf(const Checked<T>& step) {
   if (step) return Refusal{Outcome::kDone};
   if (const Error* const error = std::get_if<Error>(&step.error())) {
-    return tl::make_unexpected(*error);
+    return std::unexpected(*error);
   }
   return std::get<Refusal>(step.error());
 }

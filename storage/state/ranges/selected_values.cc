@@ -18,7 +18,7 @@ Result<std::string> ReadExistingValue(const ReadableState& state, std::string_vi
                                       raft::Index as_of) {
   const auto record_of = [](PastRecord past) { return std::move(past.record); };
   Result<std::optional<Record>> found =
-      as_of == 0 ? state.Get(key) : GetChangedAsOf(state, key, as_of).map(record_of);
+      as_of == 0 ? state.Get(key) : GetChangedAsOf(state, key, as_of).transform(record_of);
   if (!found) return Forward(found);
   std::optional<Record>& record = *found;
   if (!record) return FailForm();

@@ -36,7 +36,7 @@ class ChangeRecorder final : public KeySpace {
   const Status& status() const { return status_; }
 
   Result<std::optional<Record>> Get(std::string_view key) const override {
-    return GetShared(key, /*with_value=*/true).map(CopyRecord);
+    return GetShared(key, /*with_value=*/true).transform(CopyRecord);
   }
   Result<std::optional<SharedRecord>> GetShared(std::string_view key,
                                                 bool with_value) const override;

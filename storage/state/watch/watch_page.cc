@@ -59,7 +59,7 @@ Result<WatchProgress> FillDurablePage(const ChangeLog& changes, const ReadableSt
     return recent;
   }
   const Result<HistoryStatus> history = ReadHistoryStatus(state);
-  if (!history) return tl::make_unexpected(history.error());
+  if (!history) return std::unexpected(history.error());
   if (!history->Covers(range.first, range.last)) return recent;
   // The changes at the floor are stored too.
   if (const raft::Index floor = history->FloorFor(after); after + 1 < floor) {

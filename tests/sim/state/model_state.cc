@@ -165,7 +165,7 @@ Status RemovePieces(FileSystem& files, const std::string& directory, std::uint64
   return {};
 }
 
-tl::unexpected<storage::Error> Damaged(const std::string& path) {
+std::unexpected<storage::Error> Damaged(const std::string& path) {
   return Fail(ErrorCode::kCorrupt, path + " does not match its checksum");
 }
 

@@ -85,7 +85,7 @@ TEST(Quantities, SyntaxErrorsAreClassified) {
       {"5y", QuantityError::kUnknownUnit},  {"1m30", QuantityError::kUnknownUnit},
       {"1m x", QuantityError::kUnknownUnit}};
   for (const auto& [text, error] : cases) {
-    EXPECT_TRUE(ParseMicroseconds(text) == tl::make_unexpected(error)) << text;
+    EXPECT_TRUE(ParseMicroseconds(text) == std::unexpected(error)) << text;
   }
 }
 

@@ -23,7 +23,7 @@ Result<T> Failure(ErrorCode code, std::uint64_t have = 0) {
   Error error;
   error.code = code;
   error.have = have;
-  return tl::make_unexpected(error);
+  return std::unexpected(error);
 }
 
 class FakeSource final : public watch::Source {

@@ -44,12 +44,12 @@ class AccessPatterns : public BusyClient {
 // Adds a grant to the only role, unless an earlier attempt has done so.
 Result<bool> AddGrant(Client& client, const std::string& prefix, const CallOptions& options) {
   const Result<Access> access = client.ReadAccess(options);
-  if (!access) return tl::make_unexpected(access.error());
+  if (!access) return std::unexpected(access.error());
   Role role = access->roles.at(0);
   if (!role.grants.empty() && role.grants.back().prefix == prefix) return false;
   role.grants.push_back({.prefix = prefix, .read = true});
   const auto changed = client.ChangeAccess({.roles = {role}, .based_on = *access}, options);
-  return changed.map([](const WriteReply&) { return true; });
+  return changed.transform([](const WriteReply&) { return true; });
 }
 
 TEST_F(AccessPatterns, ReadAgainAndRetry) {

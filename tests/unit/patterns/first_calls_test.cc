@@ -50,7 +50,7 @@ TEST(FirstCalls, ValueThrowsTheErrorAsItsMessage) {
   try {
     put.value();
     ADD_FAILURE();
-  } catch (const tl::bad_expected_access<Error>& thrown) {
+  } catch (const std::bad_expected_access<Error>& thrown) {
     EXPECT_EQ(thrown.error().code, ErrorCode::kInvalid);
     EXPECT_EQ(static_cast<const std::exception&>(thrown).what(), ToString(put.error()));
   }

@@ -64,7 +64,7 @@ class DoctorIncidents : public ::testing::Test {
   void Kill(std::uint64_t id, int ago) {
     Error error;
     error.code = ErrorCode::kCannotConnect;
-    nodes_[id - 1].report.status = tl::make_unexpected(error);
+    nodes_[id - 1].report.status = std::unexpected(error);
     nodes_[id - 1].document = nullptr;
     for (const NodeDocument& node : nodes_) {
       if (node.report.status) Block(id, node.report.id, ago);

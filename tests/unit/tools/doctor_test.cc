@@ -404,7 +404,7 @@ TEST_F(Doctor, NamesWhoIsDown) {
   Error error;
   error.code = ErrorCode::kCannotConnect;
   error.detail = "Connection refused";
-  views_[2].report.status = tl::make_unexpected(error);
+  views_[2].report.status = std::unexpected(error);
   views_[2].document = nullptr;
   EXPECT_EQ(Kinds(), "DOWN");
 }

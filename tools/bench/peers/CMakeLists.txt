@@ -5,4 +5,4 @@ add_executable(quorate-peer-load EXCLUDE_FROM_ALL
 set_target_properties(quorate-peer-load PROPERTIES UNITY_BUILD ON UNITY_BUILD_BATCH_SIZE 0)
 target_include_directories(quorate-peer-load PRIVATE ${PROJECT_SOURCE_DIR})
 target_link_libraries(quorate-peer-load PRIVATE Boost::headers OpenSSL::SSL Threads::Threads nghttp2::nghttp2
-                                                quorate_etcd_proto tl::expected)
+                                                quorate_etcd_proto)
