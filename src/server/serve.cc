@@ -109,7 +109,7 @@ int Serve(ServerOptions options, int argc, char** argv, std::size_t files, Logge
   if (options.dev) {
     auto created = ScratchDirectory::Create("quorate-dev");
     if (!created) {
-      return fail(storage::Fail(storage::ErrorCode::kInvalid, created.error()).value());
+      return fail(storage::Fail(storage::ErrorCode::kInvalid, created.error()).error());
     }
     scratch = *std::move(created);
     options.data_dir = scratch->path() + "/data";

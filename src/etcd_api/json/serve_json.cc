@@ -91,7 +91,7 @@ void Serve(boost::asio::io_context& loop, const HttpRequest& request, HttpReplyC
   const auto timeout = ParseGrpcTimeout(timeout_text);
   if (!timeout && !timeout_text.empty()) {
     return respond(
-        ErrorReply(InvalidRequest("invalid Grpc-Timeout " + Quoted(timeout_text)).value()));
+        ErrorReply(InvalidRequest("invalid Grpc-Timeout " + Quoted(timeout_text)).error()));
   }
   Requests requests = ReadRequests(*route, request.body);
   if (!requests) return respond(ErrorReply(requests.error()));

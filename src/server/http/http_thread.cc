@@ -191,7 +191,7 @@ HttpReply HttpThread::RejectForMemory(const HttpConnection& connection) {
   return RejectOverLimit(connection, HttpLoad::Limit::kMemory,
                          "this node holds too many requests and unread responses (--memory). "
                          "Retry later")
-      .value();
+      .error();
 }
 
 Validation<HttpReply> HttpThread::ValidateCapacity(const HttpConnection& connection) {

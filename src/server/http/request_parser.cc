@@ -78,7 +78,7 @@ Validation<HttpReply> ValidateContentEncoding(const BeastRequest& message, bool 
   auto rejected = RejectRequest(415, "UNSUPPORTED",
                                 "Content-Encoding is not supported. Send the body unencoded, or "
                                 "omit the header to store the encoded bytes as they are");
-  rejected.value().headers.emplace_back("Accept-Encoding", "identity");
+  rejected.error().headers.emplace_back("Accept-Encoding", "identity");
   return rejected;
 }
 

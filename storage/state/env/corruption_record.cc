@@ -29,7 +29,7 @@ void CorruptionRecord::Recover(rocksdb::DB& db) {
 }
 
 void CorruptionRecord::Note(const rocksdb::Status& status) {
-  if (status.IsCorruption()) Note(Fail(ErrorCode::kCorrupt, status.ToString()).value());
+  if (status.IsCorruption()) Note(Fail(ErrorCode::kCorrupt, status.ToString()).error());
 }
 
 void CorruptionRecord::Note(const Error& error) {
