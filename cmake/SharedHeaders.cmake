@@ -6,8 +6,8 @@ function(quorate_declare_shared_headers shared level)
   add_library(${shared} OBJECT EXCLUDE_FROM_ALL ${CMAKE_CURRENT_BINARY_DIR}/${shared}.cc)
   target_link_libraries(${shared} PRIVATE quorate_client nlohmann_json::nlohmann_json)
   target_precompile_headers(${shared} PRIVATE
-    <algorithm> <chrono> <cstdint> <deque> <functional> <map> <memory> <optional> <span> <string> <string_view> <variant> <vector>
-    <boost/asio/ip/tcp.hpp> <boost/asio/post.hpp> <boost/asio/steady_timer.hpp> <nlohmann/json.hpp> <quorate/client.h>)
+    <algorithm> <chrono> <cstdint> <deque> <format> <functional> <map> <memory> <optional> <span> <string> <string_view> <variant>
+    <vector> <boost/asio/ip/tcp.hpp> <boost/asio/post.hpp> <boost/asio/steady_timer.hpp> <nlohmann/json.hpp> <quorate/client.h>)
   if(NOT level STREQUAL 2)  # the default, which a sanitizer lowers
     quorate_optimize(${level} ${shared})
   endif()

@@ -1,7 +1,7 @@
 // Rules for lossy links between nodes, and for clock skew.
 #include <algorithm>
 #include <cmath>
-#include <cstdio>
+#include <format>
 #include <map>
 
 #include "src/diagnosis/diagnosis.h"
@@ -82,10 +82,9 @@ bool IsCut(const Findings& findings, const NodeHistory& a, const NodeHistory& b)
 }
 
 std::string DescribePacketLoss(const PacketLoss& loss, const std::optional<Backlog>& backlog) {
-  char text[160];
-  std::snprintf(text, sizeof(text),
-                "TCP retransmitted %.1f%% of the packets (%.0f of %.0f) in the last %zu seconds",
-                100 * loss.lost / loss.sent, loss.lost, loss.sent, loss.seconds);
+  const std::string text = std::format(
+      "TCP retransmitted {:.1f}% of the packets ({:.0f} of {:.0f}) in the last {} seconds",
+      100 * loss.lost / loss.sent, loss.lost, loss.sent, loss.seconds);
   return text + (backlog ? ", and carries only " + FormatBitRate(backlog->bytes_per_second) : "");
 }
 

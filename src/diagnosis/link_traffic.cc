@@ -1,7 +1,7 @@
 #include "src/diagnosis/link_traffic.h"
 
 #include <algorithm>
-#include <cstdio>
+#include <format>
 #include <utility>
 
 namespace quorate::diagnosis {
@@ -124,9 +124,7 @@ std::optional<Backlog> BacklogBetween(const NodeHistory& a, const NodeHistory& b
 }
 
 std::string FormatBitRate(double bytes_per_second) {
-  char text[32];
-  std::snprintf(text, sizeof(text), "%.1f Mbit/s", bytes_per_second * 8 / 1e6);
-  return text;
+  return std::format("{:.1f} Mbit/s", bytes_per_second * 8 / 1e6);
 }
 
 }  // namespace quorate::diagnosis

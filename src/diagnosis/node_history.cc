@@ -2,7 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
-#include <cstdio>
+#include <format>
 #include <span>
 #include <string_view>
 
@@ -66,25 +66,17 @@ std::optional<double> Quantile(std::vector<double> values, double fraction) {
 }
 
 std::string FormatMsOrSeconds(Microseconds time) {
-  char text[32];
   const double ms = time.count() / 1000;
-  std::snprintf(text, sizeof(text), ms < 1000 ? "%.1f ms" : "%.1f s", ms < 1000 ? ms : ms / 1000);
-  return text;
+  return ms < 1000 ? std::format("{:.1f} ms", ms) : std::format("{:.1f} s", ms / 1000);
 }
 
 std::string FormatDuration(Milliseconds time) {
   constexpr double kMaxSeconds = 1e9;
   const double exact = std::clamp(time.count() / 1000, 0.0, kMaxSeconds);
   const long seconds = std::lround(exact);
-  char text[48];
-  if (seconds < 10) {
-    std::snprintf(text, sizeof(text), "%.1f s", exact);
-  } else if (seconds < 120) {
-    std::snprintf(text, sizeof(text), "%ld s", seconds);
-  } else {
-    std::snprintf(text, sizeof(text), "%ld min %ld s", seconds / 60, seconds % 60);
-  }
-  return text;
+  if (seconds < 10) return std::format("{:.1f} s", exact);
+  if (seconds < 120) return std::format("{} s", seconds);
+  return std::format("{} min {} s", seconds / 60, seconds % 60);
 }
 
 NodeHistory::NodeHistory(const NodeDocument& node)

@@ -4,8 +4,8 @@
 #include <array>
 #include <bit>
 #include <boost/locale/utf.hpp>
-#include <cstdio>
 #include <cstring>
+#include <format>
 #include <utility>
 
 #include "client/common/zero_byte.h"
@@ -112,9 +112,7 @@ bool Utf16Decoder::Decode(std::string_view bytes, std::string& out) {
 }
 
 std::string DescribeInvalidUtf8(unsigned char byte) {
-  std::array<char, 8> hex{};
-  std::snprintf(hex.data(), hex.size(), "0x%02X", byte);
-  return "not UTF-8 (" + std::string(hex.data()) + "); " + std::string(kInvalidUtf8Hint);
+  return std::format("not UTF-8 (0x{:02X}); {}", byte, kInvalidUtf8Hint);
 }
 
 }  // namespace quorate

@@ -1,9 +1,8 @@
 #include "src/format/backups.h"
 
-#include <array>
 #include <chrono>
 #include <cstdint>
-#include <ctime>
+#include <format>
 
 #include "client/common/quantity.h"
 
@@ -15,11 +14,7 @@ std::int64_t InWholeSeconds(std::chrono::microseconds time) {
 }
 
 std::string FormatBackupTime(UnixTime time) {
-  const std::time_t seconds = InWholeSeconds(time.time_since_epoch());
-  std::tm utc{};
-  ::gmtime_r(&seconds, &utc);
-  std::array<char, 40> text{};
-  return {text.data(), std::strftime(text.data(), text.size(), "%Y-%m-%dT%H:%M:%SZ", &utc)};
+  return std::format("{:%FT%TZ}", std::chrono::floor<std::chrono::seconds>(time));
 }
 
 std::string FormatBackupAge(std::chrono::microseconds age) {

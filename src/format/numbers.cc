@@ -1,6 +1,6 @@
 #include "src/format/numbers.h"
 
-#include <cstdio>
+#include <format>
 #include <string_view>
 
 namespace quorate::display {
@@ -21,9 +21,7 @@ std::string Bytes(std::uint64_t bytes) {
   std::size_t unit = 0;
   auto value = static_cast<double>(bytes);
   for (; value >= 1000; value /= 1024) ++unit;  // not 1024: "1000K" would be a digit too many
-  char text[16];
-  std::snprintf(text, sizeof(text), value < 9.95 ? "%.1f%c" : "%.0f%c", value, kUnits[unit]);
-  return text;
+  return std::format("{:.{}f}{}", value, value < 9.95 ? 1 : 0, kUnits[unit]);
 }
 
 }  // namespace quorate::display

@@ -1,8 +1,6 @@
 #include "src/format/status.h"
 
-#include <array>
-#include <cinttypes>
-#include <cstdio>
+#include <format>
 #include <utility>
 
 #include "client/net/status_codec.h"
@@ -132,9 +130,7 @@ class StatusWriter {
   }
 
   void AddId(const char* name, std::uint64_t id) {
-    std::array<char, 17> hex{};
-    std::snprintf(hex.data(), hex.size(), "%016" PRIx64, id);
-    json_[name] = http_ ? Json(hex.data()) : Json(id);
+    json_[name] = http_ ? Json(std::format("{:016x}", id)) : Json(id);
   }
 
   void AddDisk(const DiskStatus& disk) {

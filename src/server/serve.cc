@@ -8,6 +8,7 @@
 #include <csignal>
 #include <cstdio>
 #include <cstdlib>
+#include <format>
 #include <memory>
 #include <string>
 #include <vector>
@@ -70,6 +71,11 @@ int ExitCodeOfFailure(storage::ErrorCode code) {
   return may_pass ? EX_TEMPFAIL : EXIT_FAILURE;
 }
 
+// std::print would throw if stderr cannot be written, and the exit code would be lost.
+void PrintStartFailure(const std::string& message) {
+  std::fputs(std::format("quorated: {}\n", message).c_str(), stderr);
+}
+
 void PrintBanner(const std::string& banner, LogFormat format, const Logger& log) {
   if (format == LogFormat::kJson) return log.Warn("dev mode", {{"note", banner}});
   log.Flush();
@@ -85,7 +91,7 @@ int Serve(ServerOptions options, int argc, char** argv, std::size_t files, Logge
   const std::vector<int> inputs = DescriptorsOfArguments();
   if (!options.log_file.empty()) {
     if (const auto why = log.WriteTo(options.log_file)) {
-      std::fprintf(stderr, "quorated: --log-file: %s\n", why->message.c_str());
+      PrintStartFailure("--log-file: " + why->message);
       return ExitCodeOfFailure(why->code);
     }
   }
@@ -101,7 +107,7 @@ int Serve(ServerOptions options, int argc, char** argv, std::size_t files, Logge
     if (options.log_format == LogFormat::kJson) {
       log.Error("cannot start", {{"reason", error.message}});
     } else if (log.Flush() || !options.log_file.empty()) {
-      std::fprintf(stderr, "quorated: %s\n", error.message.c_str());
+      PrintStartFailure(error.message);
     }
     return ExitCodeOfFailure(error.code);
   };

@@ -1,7 +1,6 @@
 #include "storage/files/checksummed_text.h"
 
-#include <cinttypes>
-#include <cstdio>
+#include <format>
 #include <string_view>
 
 #include "base/crc32c.h"
@@ -23,9 +22,7 @@ bool HasValidChecksum(const std::string& text) {
 }  // namespace
 
 std::string Hex(std::uint64_t value) {
-  char text[17];
-  std::snprintf(text, sizeof(text), "%016" PRIx64, value);
-  return text;
+  return std::format("{:016x}", value);
 }
 
 std::string Hex(const raft::Uuid& uuid) {

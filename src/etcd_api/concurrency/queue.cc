@@ -1,16 +1,13 @@
 #include "src/etcd_api/concurrency/queue.h"
 
-#include <array>
-#include <charconv>
+#include <format>
 #include <memory>
 #include <utility>
 
 namespace quorate::etcd_api::concurrency {
 
 std::string QueueKey(std::string_view name, std::int64_t lease) {
-  std::array<char, 17> digits{};
-  char* const end = std::to_chars(digits.data(), digits.data() + digits.size(), lease, 16).ptr;
-  return std::string(name).append("/").append(digits.data(), end);
+  return std::format("{}/{:x}", name, lease);
 }
 
 Range QueueRange(const KeySpace& keys, std::string_view name) {

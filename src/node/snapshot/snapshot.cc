@@ -1,8 +1,7 @@
 #include "src/node/snapshot/snapshot.h"
 
 #include <algorithm>
-#include <cinttypes>
-#include <cstdio>
+#include <format>
 #include <utility>
 
 #include "base/assert.h"
@@ -67,10 +66,8 @@ Status SnapshotStore::Clear() {
 
 Result<Manifest> SnapshotStore::Take(StateMachine& state,
                                      const raft::Configuration& unless_recorded, std::uint64_t id) {
-  char name[20];
-  std::snprintf(name, sizeof(name), "/%016" PRIx64, id);
   Kept kept;
-  kept.directory = directory_ + name;
+  kept.directory = std::format("{}/{:016x}", directory_, id);
   Result<Manifest> manifest = [&]() -> Result<Manifest> {
     QUORATE_RETURN_IF_ERROR(files_.CreateDirectory(directory_));
     Result<raft::SnapshotMark> mark = state.Checkpoint(kept.directory);

@@ -1,7 +1,6 @@
 #include "src/server/auth/authenticator.h"
 
-#include <spdlog/fmt/fmt.h>
-
+#include <format>
 #include <utility>
 
 #include "client/common/user_name.h"
@@ -29,7 +28,7 @@ Validation<wire::Error> ValidateHelloPassword(const Client& client, const std::s
     return {};
   return std::unexpected(MakeError(
       wire::INVALID,
-      fmt::format("a password requires TLS and is limited to {} bytes", wire::kMaxSecretBytes)));
+      std::format("a password requires TLS and is limited to {} bytes", wire::kMaxSecretBytes)));
 }
 
 Validation<wire::Error> ValidateTokenKey(const wire::User* user, const std::string& name,
@@ -37,7 +36,7 @@ Validation<wire::Error> ValidateTokenKey(const wire::User* user, const std::stri
   if (user != nullptr && tls::ConstantTimeEquals(TokenKeyOf(*user), key)) return {};
   return std::unexpected(
       MakeError(wire::DENIED, wire::CAUSE_AUTHENTICATION_FAILED,
-                fmt::format("{} for user {}: the password was changed or the user was deleted "
+                std::format("{} for user {}: the password was changed or the user was deleted "
                             "after the token was issued",
                             kAuthenticationFailedText, name)));
 }

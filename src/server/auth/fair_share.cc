@@ -1,8 +1,7 @@
 #include "src/server/auth/fair_share.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <chrono>
+#include <format>
 #include <utility>
 
 #include "src/server/protocol/errors.h"
@@ -26,7 +25,7 @@ Validation<wire::Error> FairShare::Admit(const std::string& user, raft::Time now
   if (users == 1 || queued_ < kQueueBytes || state.queued <= share) return {};
   return std::unexpected(
       MakeError(wire::OVERLOADED,
-                fmt::format("user {} exceeds its fair share of this node, where {} users have "
+                std::format("user {} exceeds its fair share of this node, where {} users have "
                             "queued requests. Wait for responses and retry",
                             user, users),
                 OverLimit{state.queued, share}));

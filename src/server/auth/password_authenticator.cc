@@ -1,8 +1,7 @@
 #include "src/server/auth/password_authenticator.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <cstddef>
+#include <format>
 #include <utility>
 
 #include "client/tls/password.h"
@@ -17,7 +16,7 @@ constexpr std::size_t kKeyBytes = 32;
 wire::Error LockedOutError(const std::string& user, const std::string& host) {
   wire::Error error = MakeError(
       wire::DENIED, wire::CAUSE_AUTHENTICATION_FAILED,
-      fmt::format("{}: {} failed authentication attempts for user {} from {}. Retry in a minute",
+      std::format("{}: {} failed authentication attempts for user {} from {}. Retry in a minute",
                   kAuthenticationFailedText, GuessLimiter::kMaxGuesses, user, host));
   error.set_because(wire::TOO_MANY);  // the password may be right
   return error;
@@ -25,7 +24,7 @@ wire::Error LockedOutError(const std::string& user, const std::string& host) {
 
 wire::Error WrongPasswordError(const std::string& user) {
   return MakeError(wire::DENIED, wire::CAUSE_AUTHENTICATION_FAILED,
-                   fmt::format("{} for user {}: unknown user or wrong password",
+                   std::format("{} for user {}: unknown user or wrong password",
                                kAuthenticationFailedText, user));
 }
 

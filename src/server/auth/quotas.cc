@@ -1,8 +1,7 @@
 #include "src/server/auth/quotas.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <algorithm>
+#include <format>
 
 #include "src/server/protocol/errors.h"
 
@@ -12,7 +11,7 @@ namespace {
 wire::Error QuotaExceeded(const wire::User& user, const char* what, std::uint64_t limit) {
   return MakeError(
       wire::OVERLOADED, wire::CAUSE_USER_QUOTA,
-      fmt::format("user {} exceeds its rate limit on this node ({} {}). Back off and retry",
+      std::format("user {} exceeds its rate limit on this node ({} {}). Back off and retry",
                   user.name(), limit, what),
       OverLimit{limit, limit});
 }

@@ -1,6 +1,6 @@
 #include "src/server/auth/redaction.h"
 
-#include <spdlog/fmt/fmt.h>
+#include <format>
 
 #include "client/proto/limits.h"
 #include "src/server/protocol/errors.h"
@@ -17,7 +17,7 @@ bool MayReadAppendedKeys(const storage::AccessPolicy& access, const wire::Comman
 
 wire::Error ValueTooLargeWithoutLength() {
   return MakeError(wire::VALUE_TOO_LARGE,
-                   fmt::format("the value would exceed the limit of {} bytes. No changes were made",
+                   std::format("the value would exceed the limit of {} bytes. No changes were made",
                                wire::kMaxValueBytes),
                    OverLimit{0, wire::kMaxValueBytes});
 }

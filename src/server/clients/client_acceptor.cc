@@ -1,6 +1,6 @@
 #include "src/server/clients/client_acceptor.h"
 
-#include <spdlog/fmt/fmt.h>
+#include <format>
 
 #include "client/proto/frame.h"
 #include "client/proto/wire.pb.h"
@@ -87,7 +87,7 @@ void ClientAcceptor::Reject(Connection& connection) {
   wire::HelloReply reply;
   *reply.mutable_error() = MakeError(
       wire::TOO_MANY, wire::CAUSE_CONNECTION_LIMIT,
-      fmt::format("this node has reached its limit of {} client connections "
+      std::format("this node has reached its limit of {} client connections "
                   "(--max-connections). {}",
                   deps_.clients.max_connections(),
                   limited_by_memory ? "Raise --memory, which lowers it, or try another node"

@@ -1,6 +1,7 @@
 #include "src/server/config/declaration.h"
 
 #include <charconv>
+#include <format>
 
 #include "client/common/route.h"
 #include "client/proto/limits.h"
@@ -41,13 +42,13 @@ Parsed<std::string> ReadFeatureHold(const std::string& text) {
   if (text.empty() || text == "off") return std::string("off");
   const auto version = ParseInteger<std::uint32_t>(text, 1, raft::kFeatureVersion);
   if (!version) {
-    return std::unexpected(fmt::format(
+    return std::unexpected(std::format(
         "{} is not a feature version of this release, whose newest is {}. Pass the FEAT value of "
         "`quorate status`, or off",
         Quoted(text), raft::kFeatureVersion));
   }
   if (*version >= raft::kMinFeatureVersion) return std::to_string(*version);
-  return std::unexpected(fmt::format(
+  return std::unexpected(std::format(
       "this release cannot hold feature version {}, because it needs at least {}. Remove the hold "
       "from all nodes, which ends the option of a rollback (docs/operations/upgrades.md)",
       *version, raft::kMinFeatureVersion));
@@ -158,8 +159,8 @@ Parsed<std::string> ReadEtcdVersion(const std::string& text) {
   std::uint16_t numbers[3] = {};
   char dot = 0;
   in >> numbers[0] >> dot >> numbers[1] >> dot >> numbers[2];
-  if (text.empty() || text == fmt::format("3.{}.{}", numbers[1], numbers[2])) return text;
-  return std::unexpected(fmt::format("{} is not a release of etcd 3, such as {}", Quoted(text),
+  if (text.empty() || text == std::format("3.{}.{}", numbers[1], numbers[2])) return text;
+  return std::unexpected(std::format("{} is not a release of etcd 3, such as {}", Quoted(text),
                                      etcd_api::kEtcdVersion));
 }
 
@@ -210,7 +211,7 @@ void DeclareEtcd(Declaration& declare, Flags& flags) {
   // The default is not a value of the flag, because --print-config would pin it across upgrades.
   declare
       .Add("etcd-version", options.etcd.version,
-           fmt::format("Report this etcd release instead of {}, for programs such as kubeadm that "
+           std::format("Report this etcd release instead of {}, for programs such as kubeadm that "
                        "require a minimum. The API does not change",
                        etcd_api::kEtcdVersion))
       .Transform(ReadEtcdVersion, "3.MINOR.PATCH")

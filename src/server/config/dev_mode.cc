@@ -1,6 +1,6 @@
 #include "src/server/config/dev_mode.h"
 
-#include <spdlog/fmt/fmt.h>
+#include <format>
 
 #include "client/common/shell_word.h"
 #include "src/flags/environment.h"
@@ -19,7 +19,7 @@ Parsed<Flags> WithDevDefaults(Flags flags,
   ServerOptions& options = flags.options;
   for (const char* flag : {"data-dir", "cluster", "join", "peer-route", "recover-alone"}) {
     if (options.settings.at(flag).empty()) continue;
-    return std::unexpected(fmt::format(
+    return std::unexpected(std::format(
         "{}: cannot be used with {}, which runs a single node in a temporary data directory. "
         "Remove this setting, or run without {} to keep the data",
         source(flag), source("dev"), source("dev")));
@@ -48,13 +48,13 @@ std::string DevModeBanner(const ServerOptions& options) {
   const std::string cli = endpoint == kDevClientAddress && !redirected
                               ? "quorate"
                               : "quorate --endpoints " + ShellWord(endpoint);
-  std::string banner = fmt::format(
+  std::string banner = std::format(
       "Quorate is ready in dev mode. The data is not kept: {0} is deleted on exit (Ctrl-C).\n"
       "Try: {1} put greeting hello && {1} get greeting, or open {2}://{3}/\n",
       options.data_dir, cli, options.tls.enabled() ? "https" : "http",
       options.http_address.ToString());
   if (options.etcd.enabled()) {
-    banner += fmt::format("With etcd's client: etcdctl --endpoints {} put greeting hello\n",
+    banner += std::format("With etcd's client: etcdctl --endpoints {} put greeting hello\n",
                           ShellWord(options.etcd.url()));
   }
   return banner;

@@ -1,9 +1,8 @@
 #include "src/server/config/etcd_hints.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <algorithm>
 #include <array>
+#include <format>
 
 #include "src/gateway/message/message.h"
 
@@ -88,7 +87,7 @@ std::vector<std::string> EtcdVariableHints(const char* const* environment) {
     std::ranges::replace(flag, '_', '-');
     const std::string_view advice = FindEtcdHint(flag);
     if (!advice.empty())
-      hints.push_back(fmt::format("etcd's variable {} is ignored; {}", name, advice));
+      hints.push_back(std::format("etcd's variable {} is ignored; {}", name, advice));
   }
   return hints;
 }

@@ -1,6 +1,7 @@
 #include "src/server/config/exposure.h"
 
 #include <algorithm>
+#include <format>
 
 #include "src/format/loopback.h"
 #include "src/server/config/options.h"
@@ -101,7 +102,7 @@ std::string Exposure::Describe(State state) const {
   std::string text;
   for (const Entry& entry : ports_) {
     if (entry.state != state) continue;
-    text += fmt::format("{}{} {}", text.empty() ? "" : ", ", entry.flag, entry.address.ToString());
+    text += std::format("{}{} {}", text.empty() ? "" : ", ", entry.flag, entry.address.ToString());
   }
   return text;
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <boost/asio/ip/address.hpp>
+#include <format>
 #include <optional>
 #include <utility>
 
@@ -52,13 +53,13 @@ Validation<> ValidatePublishedHost(const HostPort& address) {
 Validation<> ValidateInitialMembers(const Members& members) {
   if (members.size() > raft::kMaxMembers) {
     return std::unexpected(
-        fmt::format("{} members; the limit is {}", members.size(), raft::kMaxMembers));
+        std::format("{} members; the limit is {}", members.size(), raft::kMaxMembers));
   }
   for (auto i = members.begin(); i != members.end(); ++i) {
     if (auto valid = ValidatePublishedHost(i->second); !valid) return valid;
     for (auto j = std::next(i); j != members.end(); ++j) {
       if (i->second == j->second) {
-        return std::unexpected(fmt::format("members {} and {} have the same address {}", i->first,
+        return std::unexpected(std::format("members {} and {} have the same address {}", i->first,
                                            j->first, i->second.ToString()));
       }
     }
@@ -71,7 +72,7 @@ void ValidateRoutes(const ServerOptions& options, FlagErrors& errors) {
     const bool unknown = !options.cluster.empty() && !options.cluster.contains(id);
     // After the first start the cluster may have members that --cluster does not name.
     if (id == options.id || (unknown && options.bootstrap)) {
-      errors.Add("peer-route", fmt::format("{} is not another member in --cluster {}", id,
+      errors.Add("peer-route", std::format("{} is not another member in --cluster {}", id,
                                            FormatMembers(options.cluster)));
     }
   }
@@ -80,7 +81,7 @@ void ValidateRoutes(const ServerOptions& options, FlagErrors& errors) {
 void CompletePeerAddress(const Flags& flags, FlagErrors& errors, ServerOptions& options) {
   const auto own = options.cluster.find(options.id);
   if (own == options.cluster.end() && flags.join.empty()) {
-    return errors.Add("id", fmt::format("{} is not a member in --cluster {}", options.id,
+    return errors.Add("id", std::format("{} is not a member in --cluster {}", options.id,
                                         FormatMembers(options.cluster)));
   }
   if (options.peer_address.port != 0) return;
@@ -213,7 +214,7 @@ void CompleteTuning(const Flags& flags, FlagErrors& errors, ServerOptions& optio
   if (replica.raft.election < 4 * replica.raft.heartbeat) {
     errors.Add(
         "election-timeout",
-        fmt::format("'{}' is less than four heartbeats (--heartbeat {}): one delayed packet "
+        std::format("'{}' is less than four heartbeats (--heartbeat {}): one delayed packet "
                     "could trigger an election",
                     FormatDuration(replica.raft.election), FormatDuration(replica.raft.heartbeat)));
   }

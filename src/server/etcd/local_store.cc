@@ -1,7 +1,6 @@
 #include "src/server/etcd/local_store.h"
 
-#include <spdlog/fmt/fmt.h>
-
+#include <format>
 #include <utility>
 
 #include "src/node/replica.h"
@@ -60,7 +59,7 @@ storage::Status LocalStore::CheckSpace() {
   if (*free >= needed) return {};
   return storage::Fail(
       storage::ErrorCode::kNoSpace,
-      fmt::format("this node has too little disk space for a temporary copy of the keys, because "
+      std::format("this node has too little disk space for a temporary copy of the keys, because "
                   "{} MiB must stay free. Free some space, or use another node or `quorate backup`",
                   needed >> 20));
 }

@@ -1,10 +1,9 @@
 #include "src/server/http/http_thread.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <algorithm>
 #include <boost/asio/post.hpp>
 #include <chrono>
+#include <format>
 #include <utility>
 #include <vector>
 
@@ -201,7 +200,7 @@ Validation<HttpReply> HttpThread::ValidateCapacity(const HttpConnection& connect
     const bool by_memory = load_.stream_limit < load_.max_streams;
     return RejectOverLimit(
         connection, HttpLoad::Limit::kStreams,
-        fmt::format("this node has reached its limit of {} event streams ({}). Use another node",
+        std::format("this node has reached its limit of {} event streams ({}). Use another node",
                     load_.stream_limit, by_memory ? "--memory" : "--max-http-streams"));
   }
   const std::size_t streams = std::min(load_.stream_limit, load_.streams.total());
@@ -211,7 +210,7 @@ Validation<HttpReply> HttpThread::ValidateCapacity(const HttpConnection& connect
   if (IsFromSmallUser(connection.request())) return {};
   return RejectOverLimit(
       connection, HttpLoad::Limit::kRequests,
-      fmt::format("this node has reached its limit of {} HTTP requests in flight. Retry later",
+      std::format("this node has reached its limit of {} HTTP requests in flight. Retry later",
                   limit));
 }
 

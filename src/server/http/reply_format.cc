@@ -1,9 +1,8 @@
 #include "src/server/http/reply_format.h"
 
-#include <spdlog/fmt/fmt.h>
-
-#include <array>
 #include <boost/beast/http/status.hpp>
+#include <chrono>
+#include <format>
 #include <iterator>
 
 namespace quorate::server {
@@ -26,17 +25,9 @@ const std::string& CurrentHttpDate() {
 
 }  // namespace
 
-// The names are spelled out because those of strftime() depend on the locale.
 std::string FormatHttpDate(std::time_t time) {
-  constexpr std::array kDays = {"Sun", "Mon", "Tue", "Wed", "Thu", "Fri", "Sat"};
-  constexpr std::array kMonths = {"Jan", "Feb", "Mar", "Apr", "May", "Jun",
-                                  "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"};
-  std::tm utc{};
-  gmtime_r(&time, &utc);
-  return fmt::format("{}, {:02} {} {} {:02}:{:02}:{:02} GMT",
-                     kDays[static_cast<std::size_t>(utc.tm_wday)], utc.tm_mday,
-                     kMonths[static_cast<std::size_t>(utc.tm_mon)], utc.tm_year + 1900, utc.tm_hour,
-                     utc.tm_min, utc.tm_sec);
+  return std::format("{:%a, %d %b %Y %T} GMT",
+                     std::chrono::sys_seconds(std::chrono::seconds(time)));
 }
 
 void AppendReplyHead(std::string& out, const HttpReply& reply, bool chunked, bool keep_alive) {
@@ -59,7 +50,7 @@ void AppendReplyHead(std::string& out, const HttpReply& reply, bool chunked, boo
 }
 
 void AppendChunkSize(std::string& out, std::size_t bytes) {
-  fmt::format_to(std::back_inserter(out), "{:x}{}", bytes, kHttpLineEnd);
+  std::format_to(std::back_inserter(out), "{:x}{}", bytes, kHttpLineEnd);
 }
 
 }  // namespace quorate::server

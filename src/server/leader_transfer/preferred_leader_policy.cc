@@ -1,9 +1,8 @@
 #include "src/server/leader_transfer/preferred_leader_policy.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <utility>
 
 #include "src/server/leader_transfer/successor_ranking.h"
@@ -39,7 +38,7 @@ std::string DescribeUnfitness(const Placement& placement) {
     case Fitness::kSlow:
       return "its disk or network is much slower than another voter's";
     case Fitness::kSuspended:
-      return fmt::format("it led slowly, so its priority is suspended for another {} s",
+      return std::format("it led slowly, so its priority is suspended for another {} s",
                          std::chrono::ceil<std::chrono::seconds>(placement.suspended_for).count());
     case Fitness::kIsolated:
       return "it cannot reach a majority of the voters";
@@ -70,10 +69,10 @@ std::string ReasonToPostpone(const PreferenceInput& input, raft::NodeId id) {
   for (const auto& [other, peer] : input.peers) {
     if (other == id || !input.reaches.contains(other)) continue;
     if (!input.peers.at(id).placement.reaches.contains(other)) {
-      return fmt::format("its link to node {} is broken", other);
+      return std::format("its link to node {} is broken", other);
     }
     if (peer.fetches_snapshot)
-      return fmt::format("the leader is sending node {} a snapshot", other);
+      return std::format("the leader is sending node {} a snapshot", other);
   }
   return "";
 }
@@ -137,9 +136,9 @@ bool PreferredLeaderPolicy::Judge(const Input& input, raft::NodeId id, Record& r
   if (waited >= wait) return true;
   const bool backing_off = wait > kFirstPreferenceWait;
   record.why_not_leader =
-      fmt::format("it has kept up for only {} of {} s", waited.count(), wait.count());
+      std::format("it has kept up for only {} of {} s", waited.count(), wait.count());
   if (backing_off) {
-    record.why_not_leader += fmt::format(", after failing {} times as the leader", record.failures);
+    record.why_not_leader += std::format(", after failing {} times as the leader", record.failures);
   }
   return !backing_off;
 }

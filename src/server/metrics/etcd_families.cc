@@ -1,9 +1,8 @@
 #include "src/server/metrics/etcd_families.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <algorithm>
 #include <array>
+#include <format>
 #include <initializer_list>
 #include <numeric>
 #include <string>
@@ -90,7 +89,7 @@ void AddEtcdPeers(Families& all, const wire::NodeStatus& status, const PeerProbe
     const auto found = links.links().find(peer.id());
     if (found == links.links().end()) continue;
     const LinkStats& link = found->second;
-    const std::string id = fmt::format("{:x}", peer.id());
+    const std::string id = std::format("{:x}", peer.id());
     AddCounter(sent, AsDouble(link.sent_bytes), {{"To", id}});
     AddCounter(received, AsDouble(link.received_bytes), {{"From", id}});
     AddCounter(failures, AsDouble(link.dropped_messages), {{"To", id}});

@@ -1,7 +1,6 @@
 #include "src/server/net/transport_security.h"
 
-#include <spdlog/fmt/fmt.h>
-
+#include <format>
 #include <utility>
 
 #include "client/proto/frame.h"
@@ -47,13 +46,13 @@ storage::Result<TransportSecurity> TransportSecurity::Open(const TlsOptions& opt
   if (!identity || identity->member != id) {
     return storage::Fail(
         storage::ErrorCode::kInvalid,
-        fmt::format("{}: this is node {}, but the certificate identifies {}. Use `quorate certs "
+        std::format("{}: this is node {}, but the certificate identifies {}. Use `quorate certs "
                     "create` to issue one for each member. A server certificate of etcd belongs in "
                     "--etcd-tls-certificate",
                     options.files.certificate, id, identity ? identity->ToString() : "no member"));
   }
   if (const auto valid = (*credentials)->Get()->ValidateForMember(*identity); !valid) {
-    return storage::Fail(kMayBeRenewed, fmt::format("{}: the certificate {}",
+    return storage::Fail(kMayBeRenewed, std::format("{}: the certificate {}",
                                                     options.files.certificate, valid.error()));
   }
   security.identity_ = *identity;
@@ -129,7 +128,7 @@ Validation<> TransportSecurity::ValidateMemberId(const tls::Stream& stream,
   const auto& certificate = stream.peer_certificate();
   if (!certificate || !certificate->identity || certificate->identity->member == member) return {};
   return std::unexpected(
-      fmt::format("the peer has the certificate of member {}, but claims to be member {}",
+      std::format("the peer has the certificate of member {}, but claims to be member {}",
                   certificate->identity->member, member));
 }
 

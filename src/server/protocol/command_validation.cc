@@ -1,8 +1,7 @@
 #include "src/server/protocol/command_validation.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <algorithm>
+#include <format>
 #include <string>
 #include <utility>
 
@@ -31,13 +30,13 @@ Validation<wire::Error> Invalid(std::string message) {
 Validation<wire::Error> ValidateSize(std::string_view what, std::size_t bytes, std::size_t limit) {
   if (bytes <= limit) return {};
   return std::unexpected(MakeError(
-      wire::TOO_LARGE, fmt::format("the {} has {} bytes; the limit is {}", what, bytes, limit),
+      wire::TOO_LARGE, std::format("the {} has {} bytes; the limit is {}", what, bytes, limit),
       OverLimit{bytes, limit}));
 }
 
 Validation<wire::Error> TooManyAccessNames(std::string_view what, std::size_t count) {
   return std::unexpected(MakeError(
-      wire::TOO_LARGE, fmt::format("{} {}; the limit is {}", count, what, wire::kMaxAccessNames),
+      wire::TOO_LARGE, std::format("{} {}; the limit is {}", count, what, wire::kMaxAccessNames),
       OverLimit{count, wire::kMaxAccessNames}));
 }
 
@@ -50,7 +49,7 @@ Validation<wire::Error> ValidateTtl(std::uint64_t ttl_us) {
   const bool fits = ttl_us >= wire::kMinKeyTtlUs && ttl_us <= wire::kMaxKeyTtlUs;
   if (ttl_us == 0 || fits) return {};
   return Invalid(
-      fmt::format("ttl_us is {}, but a key's TTL must be {} to {} us, or 0 for no expiry", ttl_us,
+      std::format("ttl_us is {}, but a key's TTL must be {} to {} us, or 0 for no expiry", ttl_us,
                   wire::kMinKeyTtlUs, wire::kMaxKeyTtlUs));
 }
 
@@ -99,7 +98,7 @@ Validation<wire::Error> Validate(const wire::Compare& compare) {
   if (auto valid = ValidateKey(compare.key()); !valid) return valid;
   if (!wire::Compare::Relation_IsValid(compare.relation())) {
     return Invalid(
-        fmt::format("unknown comparison relation {}", static_cast<int>(compare.relation())));
+        std::format("unknown comparison relation {}", static_cast<int>(compare.relation())));
   }
   if (compare.target_case() == wire::Compare::TARGET_NOT_SET) {
     return Invalid("a comparison requires a mod_index, a value or a number");
@@ -131,7 +130,7 @@ Validation<wire::Error> Validate(const wire::Operation& operation, bool has_sess
 // Prefixes an error with the part of the transaction that caused it.
 Validation<wire::Error> InPart(Validation<wire::Error> valid, const char* list, int index) {
   if (!valid) {
-    valid.error().set_message(fmt::format("{}[{}]: {}", list, index, valid.error().message()));
+    valid.error().set_message(std::format("{}[{}]: {}", list, index, valid.error().message()));
   }
   return valid;
 }
@@ -146,7 +145,7 @@ Validation<wire::Error> Validate(const wire::Transaction& transaction, bool has_
   if (parts > wire::kMaxTransactionParts) {
     return std::unexpected(
         MakeError(wire::TOO_LARGE,
-                  fmt::format("the transaction has {} comparisons and operations; the limit is {}",
+                  std::format("the transaction has {} comparisons and operations; the limit is {}",
                               parts, wire::kMaxTransactionParts),
                   OverLimit{parts, wire::kMaxTransactionParts}));
   }
@@ -173,7 +172,7 @@ Validation<wire::Error> Validate(const wire::Transaction& transaction, bool has_
 Validation<wire::Error> Validate(const wire::DeleteRange& range) {
   if (range.max_keys() == 0 || range.max_keys() > wire::kMaxDeleteRangeKeys) {
     return Invalid(
-        fmt::format("max_keys is {}, but one step of a range delete must cover 1 to {} keys",
+        std::format("max_keys is {}, but one step of a range delete must cover 1 to {} keys",
                     range.max_keys(), wire::kMaxDeleteRangeKeys));
   }
   if (auto valid = ValidateSize("first key", range.first().size(), wire::kMaxKeyBytes); !valid) {
@@ -190,7 +189,7 @@ Validation<wire::Error> Validate(const wire::DeleteRange& range) {
 
 Validation<wire::Error> ValidateSessionTtl(std::uint64_t ttl_us) {
   if (ttl_us >= wire::kMinSessionTtlUs && ttl_us <= wire::kMaxSessionTtlUs) return {};
-  return Invalid(fmt::format("ttl_us is {}, but a session's TTL must be {} to {} us", ttl_us,
+  return Invalid(std::format("ttl_us is {}, but a session's TTL must be {} to {} us", ttl_us,
                              wire::kMinSessionTtlUs, wire::kMaxSessionTtlUs));
 }
 
@@ -220,7 +219,7 @@ Validation<wire::Error> ValidateRangeGrants(const wire::Role& role) {
   if (count > wire::kMaxRangeGrants) {
     return std::unexpected(MakeError(
         wire::TOO_LARGE,
-        fmt::format("{} ranges in one role; the limit is {}", count, wire::kMaxRangeGrants),
+        std::format("{} ranges in one role; the limit is {}", count, wire::kMaxRangeGrants),
         OverLimit{count, wire::kMaxRangeGrants}));
   }
   for (const wire::RangeGrant& grant : role.ranges()) {
@@ -265,7 +264,7 @@ Validation<wire::Error> ValidateSessionId(std::uint64_t id) {
 
 Validation<wire::Error> ValidateOpeningToken(std::string_view token) {
   if (token.size() == wire::kOpeningTokenBytes) return {};
-  return Invalid(fmt::format("the token has {} bytes, but it must have {} random bytes",
+  return Invalid(std::format("the token has {} bytes, but it must have {} random bytes",
                              token.size(), wire::kOpeningTokenBytes));
 }
 
@@ -296,7 +295,7 @@ Validation<wire::Error> ValidateIdempotency(const Command& command) {
 
 Validation<wire::Error> Validate(const wire::KeepSession& keep) {
   if (static_cast<std::size_t>(keep.received_size()) > wire::kMaxReceivedResults) {
-    return Invalid(fmt::format("the keep-alive names {} received results; the limit is {}",
+    return Invalid(std::format("the keep-alive names {} received results; the limit is {}",
                                keep.received_size(), wire::kMaxReceivedResults));
   }
   return ValidateSessionId(keep.id());
@@ -314,7 +313,7 @@ Validation<wire::Error> Validate(const wire::SessionRef& session) {
   }
   if (session.acked_below() > session.seq()) {
     return Invalid(
-        fmt::format("acked_below {} is greater than seq {}, so the result is already acknowledged",
+        std::format("acked_below {} is greater than seq {}, so the result is already acknowledged",
                     session.acked_below(), session.seq()));
   }
   return ValidateSize("guard key", session.guard_key().size(), wire::kMaxKeyBytes);
@@ -339,7 +338,7 @@ Validation<wire::Error> Validate(const wire::RevokeSessions& revoke) {
   if (ids > wire::kMaxSessions) {
     return std::unexpected(MakeError(
         wire::TOO_LARGE,
-        fmt::format("the request has {} session IDs, but the limit is {}", ids, wire::kMaxSessions),
+        std::format("the request has {} session IDs, but the limit is {}", ids, wire::kMaxSessions),
         OverLimit{ids, wire::kMaxSessions}));
   }
   if (ids == 0 && revoke.owner().empty() && !revoke.all()) {
@@ -363,12 +362,12 @@ Validation<wire::Error> Validate(const wire::ChangeHistory& change) {
   }
   const std::uint64_t time = change.retention_us();
   if (time != 0 && (time < wire::kMinHistoryRetentionUs || time > wire::kMaxHistoryRetentionUs)) {
-    return Invalid(fmt::format(
+    return Invalid(std::format(
         "retention_us is {}, but the retention must be {} to {} us, or 0 for no time limit", time,
         wire::kMinHistoryRetentionUs, wire::kMaxHistoryRetentionUs));
   }
   if (change.max_bytes() != 0 && change.max_bytes() < wire::kMinHistoryBytes) {
-    return Invalid(fmt::format(
+    return Invalid(std::format(
         "max_bytes is {}, but the history's size limit must be at least {} bytes, or 0 for none",
         change.max_bytes(), wire::kMinHistoryBytes));
   }
@@ -381,14 +380,14 @@ Validation<wire::Error> Validate(const wire::UpdateBackups& update) {
   }
   const std::uint64_t age = update.max_age_us();
   if (age == 0 || (age >= wire::kMinBackupAgeUs && age <= wire::kMaxBackupAgeUs)) return {};
-  return Invalid(fmt::format("max_age_us is {}, but it must be {} to {}, or 0 to expect no backups",
+  return Invalid(std::format("max_age_us is {}, but it must be {} to {}, or 0 to expect no backups",
                              age, wire::kMinBackupAgeUs, wire::kMaxBackupAgeUs));
 }
 
 Validation<wire::Error> Validate(const wire::ChangeGlobal& change) {
   const std::uint64_t wait = change.wait_us();
   if (wait != 0 && (wait < wire::kMinGlobalWaitUs || wait > wire::kMaxGlobalWaitUs)) {
-    return Invalid(fmt::format("wait_us is {}, but it must be {} to {}, or 0 to keep the wait",
+    return Invalid(std::format("wait_us is {}, but it must be {} to {}, or 0 to keep the wait",
                                wait, wire::kMinGlobalWaitUs, wire::kMaxGlobalWaitUs));
   }
   return ValidateSize("prefix", change.add().size() + change.remove().size(), wire::kMaxKeyBytes);
@@ -396,7 +395,7 @@ Validation<wire::Error> Validate(const wire::ChangeGlobal& change) {
 
 Validation<wire::Error> ValidateLeaseTtl(std::uint64_t ttl_us) {
   if (ttl_us >= wire::kMinLeaseTtlUs && ttl_us <= wire::kMaxLeaseTtlUs) return {};
-  return Invalid(fmt::format("ttl_us is {}, but a lease's TTL must be {} to {} us", ttl_us,
+  return Invalid(std::format("ttl_us is {}, but a lease's TTL must be {} to {} us", ttl_us,
                              wire::kMinLeaseTtlUs, wire::kMaxLeaseTtlUs));
 }
 
@@ -478,7 +477,7 @@ Validation<wire::Error> ValidateOperation(const Command& command, std::size_t en
 Validation<wire::Error> ValidateKey(std::string_view key) {
   if (key.empty()) {
     return Invalid(
-        fmt::format("the key is empty, but a key must have 1 to {} bytes", wire::kMaxKeyBytes));
+        std::format("the key is empty, but a key must have 1 to {} bytes", wire::kMaxKeyBytes));
   }
   return ValidateSize("key", key.size(), wire::kMaxKeyBytes);
 }

@@ -1,7 +1,6 @@
 #include "src/server/protocol/errors.h"
 
-#include <spdlog/fmt/fmt.h>
-
+#include <format>
 #include <utility>
 
 #include "client/proto/wire.pb.h"
@@ -71,7 +70,7 @@ wire::Error OutOfMemory(const memory::Account& account) {
   const auto [used, limit] = account.PoolUsage();
   return MakeError(
       wire::OVERLOADED,
-      fmt::format(
+      std::format(
           "this connection or its user has reached its share of the node's memory for clients. The "
           "connection holds {} bytes and all clients {}, of {} (--memory, --max-client-bytes). "
           "Read "
@@ -109,7 +108,7 @@ wire::Error OutsideHistoryPrefix() {
 wire::Error LeaseNotFound(std::uint64_t id) {
   return MakeError(
       wire::LEASE_NOT_FOUND,
-      fmt::format("lease {} has expired, was revoked or was never granted. Grant a new lease", id));
+      std::format("lease {} has expired, was revoked or was never granted. Grant a new lease", id));
 }
 
 }  // namespace quorate::server

@@ -1,8 +1,7 @@
 #include "src/server/protocol/leader_validation.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <cstdint>
+#include <format>
 #include <string>
 #include <vector>
 
@@ -29,7 +28,7 @@ Validation<wire::Error> ValidateIncarnation(const wire::Command& command, std::u
   if (const std::uint64_t opened_in = IncarnationOf(command); differs(opened_in)) {
     return std::unexpected(MakeError(
         wire::SESSION_EXPIRED,
-        fmt::format("the session was opened in incarnation {:016x}, and the cluster has since been "
+        std::format("the session was opened in incarnation {:016x}, and the cluster has since been "
                     "recreated or restored from a backup. This attempt was not executed: open a "
                     "new session",
                     opened_in)));
@@ -37,7 +36,7 @@ Validation<wire::Error> ValidateIncarnation(const wire::Command& command, std::u
   if (const std::uint64_t named = command.compact_history().incarnation(); differs(named)) {
     return std::unexpected(MakeError(
         wire::DIVERGED,
-        fmt::format("the token is from incarnation {:016x}, but this cluster is incarnation "
+        std::format("the token is from incarnation {:016x}, but this cluster is incarnation "
                     "{:016x}. The cluster was restored from a backup or recreated, so discard the "
                     "token",
                     named, current),
@@ -50,7 +49,7 @@ std::string NameEachNode(const std::vector<raft::NodeId>& ids) {
   std::string names;
   for (const raft::NodeId id : ids) {
     if (!names.empty()) names += id == ids.back() ? " and " : ", ";
-    names += fmt::format("node {}", id);
+    names += std::format("node {}", id);
   }
   return names;
 }
@@ -75,12 +74,12 @@ std::string MissingFeatureReason(const raft::Raft& core, std::uint32_t version) 
            (held.empty() ? "" : ", and remove --hold-feature-version from " + NameEachNode(held));
   }
   if (!held.empty()) {
-    return fmt::format(
+    return std::format(
         "feature version {}, but the cluster is held at {} by --hold-feature-version on {}. "
         "Removing that setting and restarting releases the hold, and ends the option of a rollback",
         version, core.configuration().feature_version, NameEachNode(held));
   }
-  return fmt::format(
+  return std::format(
       "feature version {}, which takes effect once every member follows the leader. Retry in a "
       "second, or check `quorate status`",
       version);
@@ -94,7 +93,7 @@ Validation<wire::Error> ValidateFeatureVersion(const wire::Command& command,
   if (active >= required.version) return {};
   return std::unexpected(MakeError(
       wire::UNSUPPORTED, wire::CAUSE_FEATURE_VERSION,
-      fmt::format("{} requires {}", required.name, MissingFeatureReason(core, required.version))));
+      std::format("{} requires {}", required.name, MissingFeatureReason(core, required.version))));
 }
 
 }  // namespace

@@ -2,9 +2,9 @@
 
 #include <google/protobuf/io/coded_stream.h>
 #include <google/protobuf/wire_format_lite.h>
-#include <spdlog/fmt/fmt.h>
 
 #include <cstdint>
+#include <format>
 #include <string>
 
 #include "base/varint.h"
@@ -23,7 +23,7 @@ constexpr std::size_t kMinItemBytes = 2;  // a tag and a length
 Validation<wire::Error> TooManyParts(wire::Code code, std::string_view what, std::size_t count,
                                      std::size_t limit) {
   return std::unexpected(
-      MakeError(code, fmt::format("the command has {} {}; the limit is {}", count, what, limit),
+      MakeError(code, std::format("the command has {} {}; the limit is {}", count, what, limit),
                 OverLimit{count, limit}));
 }
 

@@ -1,9 +1,8 @@
 #include "src/server/protocol/read_consistency.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <algorithm>
 #include <cstdlib>
+#include <format>
 #include <string>
 #include <utility>
 
@@ -40,12 +39,12 @@ double Millis(raft::Duration duration) {
 std::string StaleReason(const Read& read) {
   const Refusal& refusal = read.refusal;
   std::string text =
-      refusal.age ? fmt::format("the best staleness bound that this node can prove is {:.3f} ms",
+      refusal.age ? std::format("the best staleness bound that this node can prove is {:.3f} ms",
                                 Millis(*refusal.age))
                   : std::string("this node cannot prove a staleness bound yet");
-  text += fmt::format(", but the read requires {:.3f} ms", Millis(*read.need.max_age));
+  text += std::format(", but the read requires {:.3f} ms", Millis(*read.need.max_age));
   if (refusal.needed > refusal.here) {
-    text += fmt::format(". The read needs index {}, and the applied index is {}", refusal.needed,
+    text += std::format(". The read needs index {}, and the applied index is {}", refusal.needed,
                         refusal.here);
   }
   return text;
@@ -57,12 +56,12 @@ const char* TokenName(bool as_of) {
 
 std::string DivergedReason(const Divergence& diverged, const ReadNeed& need) {
   if (need.incarnation != 0 && diverged.token == need.incarnation) {
-    return fmt::format(
+    return std::format(
         "the {} is from incarnation {:016x}, but this cluster is incarnation {:016x}. "
         "The cluster was restored from a backup or recreated, so discard the token",
         TokenName(need.exact), diverged.token, diverged.here);
   }
-  return fmt::format(
+  return std::format(
       "the {} has term {} at index {}, but the committed entry has term {}. The token "
       "is from a different history, so discard it",
       TokenName(need.exact), diverged.token, need.min_index, diverged.here);
@@ -73,7 +72,7 @@ std::string DeadlineReason(const Read& read) {
     case ReadVerdict::Step::kConfirm:
       return "the deadline passed before the leader confirmed the read";
     case ReadVerdict::Step::kWaitForApply:
-      return fmt::format(
+      return std::format(
           "the deadline passed before this node applied index {} (its applied index is {})",
           read.refusal.needed, read.refusal.here);
     default:
@@ -104,24 +103,24 @@ std::string ReadRejectionReason(const Read& read) {
       return StaleReason(read);
     case wire::NOT_CAUGHT_UP:
       if (refusal.apply_stopped) {
-        return fmt::format(
+        return std::format(
             "this node's database is corrupt, so it has stopped applying entries "
             "at index {}. Run `quorate doctor`",
             refusal.here);
       }
       if (read.need.min_index > refusal.here) {
-        return fmt::format("this node has applied up to index {}, but the {} needs {}",
+        return std::format("this node has applied up to index {}, but the {} needs {}",
                            refusal.here, read.need.exact ? "read" : "session", read.need.min_index);
       }
       if (refusal.needed == 0) {
         return "this node has a new data directory and does not know yet how far it lags";
       }
-      return fmt::format(
+      return std::format(
           "this node restarted and has applied up to index {}, but may have served index {} before "
           "the restart",
           refusal.here, refusal.needed);
     case wire::FUTURE_TOKEN:
-      return fmt::format(
+      return std::format(
           "the commit index confirmed by a quorum is {}, but the {} has index {}. {}", refusal.here,
           TokenName(read.need.exact), refusal.needed,
           read.need.exact ? "Read as of an index that has been committed"
@@ -211,7 +210,7 @@ wire::Error UnknownClusterError(const raft::Raft& core, const wire::Freshness& f
   if (is_sole_member && token.incarnation() != 0 && token.incarnation() != latest.incarnation) {
     return MakeError(
         wire::DIVERGED,
-        fmt::format("the {} is older than this cluster, which has just been created or "
+        std::format("the {} is older than this cluster, which has just been created or "
                     "restored from a backup. Discard the token",
                     TokenName(freshness.has_as_of())),
         HistoryMismatch{latest.incarnation, token.incarnation()});
@@ -226,7 +225,7 @@ Validation<wire::Error> ValidateFreshness(const wire::Freshness& freshness,
   if (freshness.max_age_us() > wire::kMaxAgeUs) {
     return std::unexpected(MakeError(
         wire::INVALID,
-        fmt::format(
+        std::format(
             "max_age is {} us, but the limit is {} us (one day). Use an eventual read instead",
             freshness.max_age_us(), wire::kMaxAgeUs),
         OverLimit{freshness.max_age_us(), wire::kMaxAgeUs}));
@@ -237,7 +236,7 @@ Validation<wire::Error> ValidateFreshness(const wire::Freshness& freshness,
   if (!wire::OnUnmet_IsValid(freshness.on_unmet())) {
     return std::unexpected(MakeError(
         wire::INVALID,
-        fmt::format("on_unmet is {}, but must be 0 (wait), 1 (refuse) or 2 (serve anyway)",
+        std::format("on_unmet is {}, but must be 0 (wait), 1 (refuse) or 2 (serve anyway)",
                     static_cast<int>(freshness.on_unmet()))));
   }
   if (const char* reason = freshness.has_as_of() ? InvalidAsOfReason(freshness) : nullptr) {
@@ -251,7 +250,7 @@ Validation<wire::Error> ValidateFreshness(const wire::Freshness& freshness,
   if (token_cluster != 0 && token_cluster != cluster_id) {
     return std::unexpected(
         MakeError(wire::DIVERGED,
-                  fmt::format("the {} is from cluster {:016x}, but this is cluster "
+                  std::format("the {} is from cluster {:016x}, but this is cluster "
                               "{:016x}. Discard the token",
                               TokenName(freshness.has_as_of()), token_cluster, cluster_id),
                   HistoryMismatch{cluster_id, token_cluster}));

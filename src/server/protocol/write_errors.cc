@@ -1,6 +1,6 @@
 #include "src/server/protocol/write_errors.h"
 
-#include <spdlog/fmt/fmt.h>
+#include <format>
 
 #include "client/common/parse.h"
 #include "client/proto/limits.h"
@@ -26,7 +26,7 @@ wire::Error CompareFailedError(std::uint64_t last_write, const Request& request)
   return MakeError(wire::COMPARE_FAILED,
                    last_write == 0
                        ? "the key does not exist"
-                       : fmt::format("the key was last written at index {}", last_write),
+                       : std::format("the key was last written at index {}", last_write),
                    LastWrite{last_write});
 }
 
@@ -41,7 +41,7 @@ wire::Error ResultTooLargeError(std::uint64_t bytes, const Request& request) {
       ranges ? wire::kMaxRangeResultBytes : storage::kMaxTransactionResultBytes;
   return MakeError(
       wire::TOO_LARGE,
-      fmt::format("the transaction would return {} bytes of {}, and the limit is {}. No changes "
+      std::format("the transaction would return {} bytes of {}, and the limit is {}. No changes "
                   "were made: read fewer values in one transaction",
                   bytes, ranges ? "results or more" : "values", limit),
       OverLimit{bytes, limit});
@@ -49,7 +49,7 @@ wire::Error ResultTooLargeError(std::uint64_t bytes, const Request& request) {
 
 wire::Error ResultLimitError(std::uint64_t bytes, const Request& request) {
   return MakeError(wire::TOO_LARGE, wire::CAUSE_RESULT_LIMIT,
-                   fmt::format("the result has {} bytes, and the request allows {}. This attempt "
+                   std::format("the result has {} bytes, and the request allows {}. This attempt "
                                "made no changes: send a new write with a higher max_result_bytes",
                                bytes, request.max_result_bytes),
                    OverLimit{bytes, request.max_result_bytes});
@@ -80,7 +80,7 @@ wire::Error WriteDeniedError(const Request& request) {
 wire::Error TooManyLeases(std::uint64_t limit) {
   const bool of_user = limit < wire::kMaxLeases;
   return MakeError(wire::TOO_MANY, of_user ? wire::CAUSE_USER_QUOTA : wire::CAUSE_LEASE_LIMIT,
-                   fmt::format("{} {} leases, which is the limit. Revoke some, or let more keys "
+                   std::format("{} {} leases, which is the limit. Revoke some, or let more keys "
                                "share each lease",
                                of_user ? "this user has" : "the cluster has", limit),
                    OverLimit{limit, limit});
@@ -90,8 +90,8 @@ wire::Error BelowFloorError(raft::Index floor, const Request& request) {
   const bool compacts = request.operation->command == wire::Command::kCompactHistory;
   return MakeError(
       wire::COMPACTED, compacts ? wire::CAUSE_ALREADY_COMPACTED : wire::CAUSE_BELOW_FLOOR,
-      compacts ? fmt::format("the history is already compacted up to index {}", floor)
-               : fmt::format("the transaction names an index below the history floor, which is {}. "
+      compacts ? std::format("the history is already compacted up to index {}", floor)
+               : std::format("the transaction names an index below the history floor, which is {}. "
                              "No changes were made: start again from a newer index",
                              floor),
       BelowFloor{floor});
@@ -115,20 +115,20 @@ wire::Error SessionError(const storage::Applied& applied, const Request& request
       return LockLostError();
     case Outcome::kSessionSeqGone:
       return MakeError(wire::SESSION_SEQ_GONE,
-                       fmt::format("the client has already acknowledged this result, and all "
+                       std::format("the client has already acknowledged this result, and all "
                                    "results below seq {}. This attempt was not executed",
                                    number),
                        SessionSequence{number});
     case Outcome::kOutOfOrder:
       return MakeError(wire::OUT_OF_ORDER,
-                       fmt::format("the session's last executed command has seq {}, and this "
+                       std::format("the session's last executed command has seq {}, and this "
                                    "command is not the next one. It was not executed",
                                    number),
                        SessionSequence{number, request.seq});
     case Outcome::kTooManyPending:
       return MakeError(
           wire::OVERLOADED,
-          fmt::format("too many session results are waiting for clients to acknowledge them with "
+          std::format("too many session results are waiting for clients to acknowledge them with "
                       "acked_below ({}). This attempt was not executed",
                       number),
           OverLimit{number});
@@ -137,7 +137,7 @@ wire::Error SessionError(const storage::Applied& applied, const Request& request
     case Outcome::kUserSessionLimit:
       return MakeError(
           wire::TOO_MANY, wire::CAUSE_USER_QUOTA,
-          fmt::format("this user has {} sessions, which is its share of the cluster's {}. Close "
+          std::format("this user has {} sessions, which is its share of the cluster's {}. Close "
                       "some, or ask an administrator to run `quorate session revoke --owner USER`",
                       number, wire::kMaxSessions),
           OverLimit{number, number});
@@ -150,7 +150,7 @@ wire::Error SessionError(const storage::Applied& applied, const Request& request
 
 wire::Error TooManyResults(std::uint64_t bytes) {
   return MakeError(wire::TOO_MANY, wire::CAUSE_IDEMPOTENCY_LIMIT,
-                   fmt::format("the stored results of this user's idempotency keys take {} "
+                   std::format("the stored results of this user's idempotency keys take {} "
                                "bytes, and no more are available. Wait for old keys to expire, "
                                "or raise --max-idempotency-bytes (results get at most a quarter "
                                "of --max-database-bytes)",
@@ -162,7 +162,7 @@ wire::Error MissingRoleError(const storage::Applied& applied) {
   wire::WriteResult result;
   const std::string name = result.ParseFromString(applied.result) ? result.value() : "";
   return MakeError(wire::INVALID,
-                   fmt::format("the role {} does not exist. No changes were made: create it with "
+                   std::format("the role {} does not exist. No changes were made: create it with "
                                "`quorate role set` before you assign it",
                                Quoted(name)));
 }
@@ -176,7 +176,7 @@ wire::Error OtherPrefixError() {
 
 wire::Error TooManyPrefixesError() {
   return MakeError(wire::TOO_MANY,
-                   fmt::format("there can be at most {} global prefixes. Remove one, or use a "
+                   std::format("there can be at most {} global prefixes. Remove one, or use a "
                                "shorter prefix that covers several",
                                wire::kMaxGlobalPrefixes),
                    OverLimit{wire::kMaxGlobalPrefixes + 1, wire::kMaxGlobalPrefixes});
@@ -186,7 +186,7 @@ wire::Error TooManyPrefixesError() {
 
 wire::Error TooManySessions(std::uint64_t open) {
   return MakeError(wire::TOO_MANY, wire::CAUSE_SESSION_LIMIT,
-                   fmt::format("{} sessions are open in this cluster, and the limit is {}. Close "
+                   std::format("{} sessions are open in this cluster, and the limit is {}. Close "
                                "some, or wait for them to expire",
                                open, wire::kMaxSessions),
                    OverLimit{open, wire::kMaxSessions});
@@ -202,7 +202,7 @@ wire::Error WriteError(const storage::Applied& applied, const Request& request,
     case Outcome::kNotANumber:
       return MakeError(
           wire::NOT_A_NUMBER,
-          fmt::format(
+          std::format(
               "the value written at index {} is not a 64-bit decimal integer. No changes were made",
               number),
           LastWrite{number});
@@ -213,7 +213,7 @@ wire::Error WriteError(const storage::Applied& applied, const Request& request,
     case Outcome::kValueTooLarge:
       return MakeError(
           wire::VALUE_TOO_LARGE,
-          fmt::format("the value would have {} bytes, and the limit is {}. No changes were made",
+          std::format("the value would have {} bytes, and the limit is {}. No changes were made",
                       number, wire::kMaxValueBytes),
           OverLimit{number, wire::kMaxValueBytes});
     case Outcome::kResultTooLarge:
@@ -222,7 +222,7 @@ wire::Error WriteError(const storage::Applied& applied, const Request& request,
       return ResultLimitError(number, request);
     case Outcome::kTooMuchVisited:
       return MakeError(wire::TOO_LARGE,
-                       fmt::format("the transaction would visit more than {} keys or {} bytes. No "
+                       std::format("the transaction would visit more than {} keys or {} bytes. No "
                                    "changes were made: use smaller ranges",
                                    wire::kMaxVisitedKeys, wire::kMaxVisitedBytes));
     case Outcome::kKeyNotFound:
@@ -233,7 +233,7 @@ wire::Error WriteError(const storage::Applied& applied, const Request& request,
       return WriteDeniedError(request);
     case Outcome::kTooManyUsers:
       return MakeError(wire::TOO_MANY,
-                       fmt::format("users and roles would total {} bytes, but the limit is {}",
+                       std::format("users and roles would total {} bytes, but the limit is {}",
                                    number, wire::kMaxAccessBytes),
                        OverLimit{number, wire::kMaxAccessBytes});
     case Outcome::kNoAdministrator:
@@ -246,7 +246,7 @@ wire::Error WriteError(const storage::Applied& applied, const Request& request,
       return LeaseNotFound(number);
     case Outcome::kLeaseExists:
       return MakeError(wire::LEASE_EXISTS,
-                       fmt::format("lease {} already exists, or its keys are still being deleted. "
+                       std::format("lease {} already exists, or its keys are still being deleted. "
                                    "Choose another ID, or let the cluster choose one",
                                    number));
     case Outcome::kTooManyLeases:
@@ -255,7 +255,7 @@ wire::Error WriteError(const storage::Applied& applied, const Request& request,
       return BelowFloorError(number, request);
     case Outcome::kFutureIndex:
       return MakeError(wire::FUTURE_TOKEN,
-                       fmt::format("the request names an index that has not been committed. The "
+                       std::format("the request names an index that has not been committed. The "
                                    "highest index was {}. No changes were made",
                                    number),
                        NotCaughtUp{number, 0});

@@ -1,7 +1,6 @@
 #include "src/server/reads/past_reads.h"
 
-#include <spdlog/fmt/fmt.h>
-
+#include <format>
 #include <utility>
 
 #include "src/server/protocol/errors.h"
@@ -21,7 +20,7 @@ Validation<wire::Error> ValidatePastRead(const storage::HistoryStatus& history, 
   if (index >= floor) return {};
   return std::unexpected(MakeError(
       wire::COMPACTED, wire::CAUSE_BELOW_FLOOR,
-      fmt::format("index {} is below the history floor, which is {}. Read as of a newer index. "
+      std::format("index {} is below the history floor, which is {}. Read as of a newer index. "
                   "`quorate history status` shows the retention",
                   index, floor),
       BelowFloor{floor, index}));

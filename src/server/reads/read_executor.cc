@@ -1,9 +1,8 @@
 #include "src/server/reads/read_executor.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <algorithm>
 #include <array>
+#include <format>
 #include <span>
 #include <utility>
 
@@ -270,7 +269,7 @@ void ReadExecutor::ReadDisk(PendingRequest& pending) {
       pending.request,
       MakeError(
           wire::OVERLOADED,
-          fmt::format(
+          std::format(
               "{} reads are waiting for this node's disk, which is the limit. Back off and retry",
               waiting),
           OverLimit{waiting, ReadScheduler::kMaxWaiting}));
@@ -409,7 +408,7 @@ void ReadExecutor::Reject(const Request& request, const Read& read) {
     if (last_confirmed_) {
       const raft::Duration ago = BootTime() - *last_confirmed_;
       error.set_age_us(static_cast<std::uint64_t>(ago.count()));
-      error.mutable_message()->append(fmt::format(" for {} ms", ago.count() / 1000));
+      error.mutable_message()->append(std::format(" for {} ms", ago.count() / 1000));
     }
   }
   wire::ReplyHeader& header = deps_.responder.NewHeader();

@@ -1,8 +1,7 @@
 #include "src/server/rpc/request_tracker.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <algorithm>
+#include <format>
 #include <utility>
 
 #include "client/proto/limits.h"
@@ -71,7 +70,7 @@ bool RequestTracker::Admit(Request& request, const wire::RequestHeader& header) 
   if (header.request_id().size() > wire::kMaxRequestIdBytes ||
       header.traceparent().size() > kMaxTraceBytes) {
     return reject(MakeError(wire::INVALID,
-                            fmt::format("request_id and traceparent are limited to {} bytes each",
+                            std::format("request_id and traceparent are limited to {} bytes each",
                                         wire::kMaxRequestIdBytes)));
   }
   request.request_id = header.request_id();
@@ -123,7 +122,7 @@ Validation<wire::Error> RequestTracker::ValidateInFlight(const Request& request)
   }
   return std::unexpected(
       MakeError(wire::OVERLOADED,
-                fmt::format("{} requests of {} bytes are in flight on this connection, and the "
+                std::format("{} requests of {} bytes are in flight on this connection, and the "
                             "limits are {} requests and {} bytes. Wait for responses",
                             client.in_flight_requests, client.in_flight_bytes, max_requests,
                             limits_.max_in_flight_bytes),

@@ -1,7 +1,6 @@
 #include "src/server/rpc/responder.h"
 
-#include <spdlog/fmt/fmt.h>
-
+#include <format>
 #include <utility>
 
 #include "src/node/replica.h"
@@ -88,7 +87,7 @@ wire::Error Responder::NotLeaderError(const std::string& what) const {
   wire::Error error =
       known
           ? MakeError(wire::NOT_LEADER,
-                      fmt::format("{}: the leader is node {}", what, leader.node_id()))
+                      std::format("{}: the leader is node {}", what, leader.node_id()))
           : MakeError(wire::NO_LEADER, what +
                                            ": no leader is known. An election may be in progress, "
                                            "or a majority of nodes cannot reach each other");

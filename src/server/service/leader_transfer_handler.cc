@@ -1,8 +1,7 @@
 #include "src/server/service/leader_transfer_handler.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <algorithm>
+#include <format>
 #include <utility>
 #include <variant>
 
@@ -84,14 +83,14 @@ Validation<wire::Error> LeaderTransferHandler::ValidateOutcome(const Transfer& t
   if (core.role() != raft::Role::kLeader) {
     if (wanted) return {};
     return std::unexpected(deps_.responder.NotLeaderError(
-        fmt::format("member {} was elected instead", core.leader())));
+        std::format("member {} was elected instead", core.leader())));
   }
   if (transfer.successor == core.id()) return {};
   const auto peer = core.progress().find(transfer.successor);
   const raft::Index match = peer == core.progress().end() ? 0 : peer->second.match;
   return std::unexpected(
       MakeError(wire::NOT_NOW,
-                fmt::format("member {} did not take over in time, so member {} remains the leader. "
+                std::format("member {} did not take over in time, so member {} remains the leader. "
                             "The target was {} entries behind",
                             transfer.successor, core.id(),
                             core.log().last() - std::min(core.log().last(), match)),

@@ -1,9 +1,8 @@
 #include "src/server/service/members_handler.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <algorithm>
 #include <charconv>
+#include <format>
 #include <map>
 #include <set>
 #include <string>
@@ -58,23 +57,23 @@ Validation<> ValidateMemberChange(const wire::MemberChange& change,
   const bool known = wire::MemberChange::Kind_IsValid(change.kind());
   if (!known || change.kind() == wire::MemberChange::NONE) {
     return std::unexpected(
-        fmt::format("unknown membership change kind {}", static_cast<int>(change.kind())));
+        std::format("unknown membership change kind {}", static_cast<int>(change.kind())));
   }
   if (change.id() == 0 && !IsClusterWide(change.kind())) {
     return std::unexpected("member IDs start at 1");
   }
   if (!named.insert(change.id()).second) {
     return std::unexpected(
-        fmt::format("member {} is listed twice: change it in two steps", change.id()));
+        std::format("member {} is listed twice: change it in two steps", change.id()));
   }
   if (change.kind() == wire::MemberChange::RENEW && !ParseDirectory(change.directory())) {
-    return std::unexpected(fmt::format("'{}' is not a data directory ID", change.directory()));
+    return std::unexpected(std::format("'{}' is not a data directory ID", change.directory()));
   }
   const bool needs_address =
       change.kind() == wire::MemberChange::ADD || change.kind() == wire::MemberChange::MOVE;
   const auto address = ParseHostPort(change.address());
   if (!needs_address || address) return {};
-  return std::unexpected(fmt::format("member {}: {}", change.id(), address.error()));
+  return std::unexpected(std::format("member {}: {}", change.id(), address.error()));
 }
 
 raft::MemberChange MemberChangeFromWire(const wire::MemberChange& change) {
@@ -118,7 +117,7 @@ void MembersHandler::Handle(const wire::Frame& frame, Request request) {
   if (count > kMaxMemberChanges) {
     return deps_.responder.Reject(
         request, MakeError(wire::INVALID,
-                           fmt::format("the request has {} membership changes; the limit is {}",
+                           std::format("the request has {} membership changes; the limit is {}",
                                        count, kMaxMemberChanges)));
   }
   wire::MembersRequest members;

@@ -1,8 +1,7 @@
 #include "src/server/service/multi_get_handler.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <algorithm>
+#include <format>
 #include <memory>
 #include <optional>
 #include <string>
@@ -39,7 +38,7 @@ static_assert(kMaxMultiGetReplyBytes + wire::kMaxMultiGetKeys * ScanPageWriter::
 
 wire::Error TooManyBytes(std::size_t bytes) {
   return MakeError(wire::TOO_LARGE,
-                   fmt::format("the keys and values total at least {} bytes, and the limit for one "
+                   std::format("the keys and values total at least {} bytes, and the limit for one "
                                "multi-get is {}. Request fewer keys at once",
                                bytes, wire::kMaxMultiGetBytes),
                    OverLimit{bytes, wire::kMaxMultiGetBytes});
@@ -48,7 +47,7 @@ wire::Error TooManyBytes(std::size_t bytes) {
 wire::Error TooManyKeys(std::size_t count) {
   return MakeError(
       wire::TOO_LARGE,
-      fmt::format("the multi-get has {} keys, but the limit is {}", count, wire::kMaxMultiGetKeys),
+      std::format("the multi-get has {} keys, but the limit is {}", count, wire::kMaxMultiGetKeys),
       OverLimit{count, wire::kMaxMultiGetKeys});
 }
 

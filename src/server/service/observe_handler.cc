@@ -1,6 +1,6 @@
 #include "src/server/service/observe_handler.h"
 
-#include <spdlog/fmt/fmt.h>
+#include <format>
 
 #include "src/server/auth/authorizer.h"
 #include "src/server/protocol/errors.h"
@@ -40,7 +40,7 @@ void ObserveHandler::SendRequests(const RequestFilter& filter, const Request& re
     if (!AdmitSearch(client.user, request.received)) {
       return deps_.responder.Reject(
           request, MakeError(wire::OVERLOADED,
-                             fmt::format("a user may search a node's traces {} times a second",
+                             std::format("a user may search a node's traces {} times a second",
                                          kMaxSearchesPerSecond)));
     }
     viewer = client.user;
@@ -69,7 +69,7 @@ void ObserveHandler::Send(const Request& request,
     return deps_.responder.Send(request, deps_.responder.NewHeader(), *document);
   }
   deps_.responder.Reject(
-      request, MakeError(wire::INVALID, fmt::format("no such document. Available documents: {}",
+      request, MakeError(wire::INVALID, std::format("no such document. Available documents: {}",
                                                     deps_.document_names)));
 }
 

@@ -1,8 +1,7 @@
 #include "src/server/service/request_dispatcher.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <algorithm>
+#include <format>
 #include <utility>
 
 #include "src/server/clients/client_connection.h"
@@ -151,7 +150,7 @@ void RequestDispatcher::Dispatch(ClientConnection& client, const wire::Frame& fr
       break;
     default:
       components_.responder.Reject(
-          request, MakeError(wire::UNSUPPORTED, fmt::format("unknown frame type {}",
+          request, MakeError(wire::UNSUPPORTED, std::format("unknown frame type {}",
                                                             static_cast<unsigned>(frame.type))));
   }
   if (shared->connection) PauseIfUnread(*shared);

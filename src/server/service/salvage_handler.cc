@@ -1,8 +1,7 @@
 #include "src/server/service/salvage_handler.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <charconv>
+#include <format>
 #include <limits>
 #include <memory>
 #include <utility>
@@ -102,14 +101,14 @@ class SalvageLookup final : public Lookup {
     std::string lost;
     for (const KeySet::Span& span : page_.lost) {
       lost +=
-          fmt::format(R"({}{{"first_base64":"{}","last_base64":"{}"}})", lost.empty() ? "" : ",",
+          std::format(R"({}{{"first_base64":"{}","last_base64":"{}"}})", lost.empty() ? "" : ",",
                       EncodeBase64(span.first), EncodeBase64(span.last));
     }
     const std::string next = page_.next
-                                 ? fmt::format("{}{}:{}:{}", kSalvageDocument, at.index,
+                                 ? std::format("{}{}:{}:{}", kSalvageDocument, at.index,
                                                EncodeBase64(*page_.next), EncodeBase64(query_.last))
                                  : "";
-    return fmt::format(R"({{"index":{},"lost":[{}],"next":"{}"}})", at.index, lost, next);
+    return std::format(R"({{"index":{},"lost":[{}],"next":"{}"}})", at.index, lost, next);
   }
 
   SalvageQuery query_;

@@ -1,8 +1,7 @@
 #include "src/server/service/service.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <algorithm>
+#include <format>
 #include <set>
 #include <utility>
 
@@ -31,7 +30,7 @@ wire::Error BadFrameError(wire::FrameStatus status, std::size_t length, bool hel
   if (status != wire::FrameStatus::kTooLarge) return MalformedFrame();
   return MakeError(
       wire::TOO_LARGE,
-      fmt::format("a frame of {} bytes; the limit is {}", length, wire::kMaxClientFrameBytes),
+      std::format("a frame of {} bytes; the limit is {}", length, wire::kMaxClientFrameBytes),
       OverLimit{length, wire::kMaxClientFrameBytes});
 }
 

@@ -1,8 +1,7 @@
 #include "src/server/service/snapshot_handler.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <algorithm>
+#include <format>
 #include <string>
 #include <utility>
 
@@ -78,17 +77,17 @@ void SnapshotHandler::OnRead(const PendingRequest& pending) {
 
 std::string SnapshotHandler::DescribeLag() const {
   const raft::Index applied = deps_.replica.state().applied().index;
-  std::string text = fmt::format(
+  std::string text = std::format(
       "node {} cannot confirm that it has all acknowledged writes: its state is at index {}",
       deps_.replica.core().id(), applied);
   const raft::Index commit = deps_.replica.core().commit();
   if (commit > applied)
-    text += fmt::format(", {} entries behind the commit index", commit - applied);
+    text += std::format(", {} entries behind the commit index", commit - applied);
   const auto age = deps_.replica.reads().AgeAt(applied, BootTime());
   if (!age)
     return text +
            ". Its staleness is unknown, because no leader has confirmed it since the node started";
-  return text + fmt::format(". That state was current {} s ago", age->count() / 1'000'000);
+  return text + std::format(". That state was current {} s ago", age->count() / 1'000'000);
 }
 
 bool SnapshotHandler::IsLimited(const Request& request) const {
@@ -152,7 +151,7 @@ void SnapshotHandler::OnTaken(std::uint64_t ticket, raft::Duration current_at,
         request,
         MakeError(no_space ? wire::DISK_FULL : wire::INTERNAL,
                   no_space && !no_inodes
-                      ? fmt::format("node {} has too little disk space for a snapshot ({} bytes "
+                      ? std::format("node {} has too little disk space for a snapshot ({} bytes "
                                     "are free): {}. Free some space, or use another node",
                                     deps_.replica.core().id(), free, cause)
                       : "cannot take a snapshot: " + cause,
@@ -168,7 +167,7 @@ void SnapshotHandler::HandleRead(const wire::Frame& frame, Request request) {
     return deps_.responder.Reject(
         request,
         MakeError(wire::TOO_LARGE,
-                  fmt::format("a snapshot chunk must have 1 to {} bytes, but {} were requested",
+                  std::format("a snapshot chunk must have 1 to {} bytes, but {} were requested",
                               wire::kMaxSnapshotReadBytes, read.bytes()),
                   OverLimit{read.bytes(), wire::kMaxSnapshotReadBytes}));
   }
@@ -198,14 +197,14 @@ void SnapshotHandler::HandleRead(const wire::Frame& frame, Request request) {
 
 void SnapshotHandler::OnChunk(std::uint64_t ticket, const SnapshotReply& chunk) {
   if (!chunk.gone) return AnswerRead(ticket, chunk.data.view());
-  AnswerRead(ticket, std::unexpected(fmt::format(
+  AnswerRead(ticket, std::unexpected(std::format(
                          "node {} no longer has snapshot {:016x}, or the snapshot has no such file",
                          deps_.replica.core().id(), chunk.snapshot)));
 }
 
 void SnapshotHandler::OnRows(std::uint64_t ticket, const storage::Result<std::string>& rows) {
   if (rows) return AnswerRead(ticket, std::string_view(*rows));
-  AnswerRead(ticket, std::unexpected(fmt::format("node {} cannot read the snapshot: {}",
+  AnswerRead(ticket, std::unexpected(std::format("node {} cannot read the snapshot: {}",
                                                  deps_.replica.core().id(), rows.error().message)));
 }
 

@@ -1,9 +1,8 @@
 #include "src/server/service/watch_handler.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <memory>
 #include <optional>
 #include <string>
@@ -50,7 +49,7 @@ Validation<wire::Error> ValidateWatch(const wire::WatchRequest& request) {
   if (longest > wire::kMaxKeyBytes + 1) {
     return std::unexpected(
         MakeError(wire::TOO_LARGE,
-                  fmt::format("range bounds are limited to {} bytes", wire::kMaxKeyBytes + 1),
+                  std::format("range bounds are limited to {} bytes", wire::kMaxKeyBytes + 1),
                   OverLimit{longest, wire::kMaxKeyBytes + 1}));
   }
   if (!request.last().empty() && request.first() >= request.last()) {
@@ -79,7 +78,7 @@ wire::Error WatchCompactedError(raft::Index requested, const storage::WatchProgr
       progress.below_floor ? "the floor of the history is" : "this node only has the changes after";
   wire::Error error = MakeError(
       wire::COMPACTED, progress.below_floor ? wire::CAUSE_BELOW_FLOOR : wire::CAUSE_NONE,
-      fmt::format("the changes after index {} have been compacted, and {} index {}. Read the range "
+      std::format("the changes after index {} have been compacted, and {} index {}. Read the range "
                   "again, and watch from the index of that read",
                   requested, limit, progress.compacted_through));
   error.set_have(progress.compacted_through);
@@ -284,7 +283,7 @@ void WatchHandler::Handle(const wire::Frame& frame, Request request) {
         request,
         MakeError(
             wire::TOO_MANY, wire::CAUSE_WATCH_LIMIT,
-            fmt::format("this node has reached its limit of {} watches. Use another node", count),
+            std::format("this node has reached its limit of {} watches. Use another node", count),
             OverLimit{count, kMaxWatches}));
   }
   Watch watch;

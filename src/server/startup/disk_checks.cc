@@ -1,6 +1,5 @@
 #include "src/server/startup/disk_checks.h"
 
-#include <fmt/format.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -9,6 +8,7 @@
 #include <cerrno>
 #include <cstdint>
 #include <cstdio>
+#include <format>
 #include <string_view>
 #include <system_error>
 
@@ -28,7 +28,7 @@ Validation<storage::Error> ValidateFailure(std::string_view operation, const std
   if (error == ENOSPC || error == EDQUOT || error == EIO) return {};
   return storage::Fail(
       storage::ErrorCode::kInvalid,
-      fmt::format("this node must be able to {} {}, but cannot: {}. Make this node's user the "
+      std::format("this node must be able to {} {}, but cannot: {}. Make this node's user the "
                   "owner of the whole data directory, or move it to a writable local file system "
                   "such as ext4 or XFS",
                   operation, path, std::generic_category().message(error)));
@@ -47,7 +47,7 @@ Validation<storage::Error> ValidateFileSizeLimit(const ServerOptions& options) {
   if (::getrlimit(RLIMIT_FSIZE, &limit) != 0 || limit.rlim_cur >= needed) return {};
   return storage::Fail(
       storage::ErrorCode::kInvalid,
-      fmt::format("the file size limit of this process is {} bytes, but log segments and tables "
+      std::format("the file size limit of this process is {} bytes, but log segments and tables "
                   "need at least {}. Remove it with `ulimit -f unlimited`, or with "
                   "LimitFSIZE=infinity under systemd",
                   limit.rlim_cur, needed));

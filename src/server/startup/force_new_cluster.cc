@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <boost/asio/ip/tcp.hpp>
 #include <chrono>
+#include <format>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -50,7 +51,7 @@ Validation<storage::Error> ValidateOtherMembersAreDown(const Survivor& survivor,
       if (std::ranges::none_of(LookUpAndWait(address, kProbeTimeout), HasListener)) continue;
       return Fail(
           ErrorCode::kInvalid,
-          fmt::format(
+          std::format(
               "--recover-alone: a process is listening at {}, the address of node {}. No changes "
               "were made: if that node is running, it may still have a majority, and there would "
               "be two clusters. Stop it permanently first, and add it later as a new member",
@@ -66,7 +67,7 @@ std::unexpected<storage::Error> ConfirmationRequiredError(const Survivor& surviv
   const raft::Position end = survivor.end();
   return Fail(
       ErrorCode::kInvalid,
-      fmt::format(
+      std::format(
           "--recover-alone made no changes, because '{}' is not the confirmation code of this data "
           "directory. It would force a new cluster with node {} as its only member, keeping the "
           "log up to index {} of term {}. Writes that only other members have would be lost "

@@ -4,6 +4,7 @@
 #include <boost/asio/io_context.hpp>
 #include <boost/asio/write.hpp>
 #include <chrono>
+#include <format>
 #include <future>
 #include <string>
 #include <thread>
@@ -172,7 +173,7 @@ std::unexpected<storage::Error> TwoClustersError(const JoinAnswer& one, const Jo
   const bool one_name = one.target.entry == other.target.entry;
   return storage::Fail(
       one_name ? storage::ErrorCode::kIo : storage::ErrorCode::kMismatch,
-      fmt::format("--join lists nodes of two clusters: {} belongs to {}, and {} to {}",
+      std::format("--join lists nodes of two clusters: {} belongs to {}, and {} to {}",
                   one.target.ToString(), storage::Hex(one.reply->cluster_id()),
                   other.target.ToString(), storage::Hex(other.reply->cluster_id())));
 }

@@ -1,5 +1,6 @@
 #include "src/server/startup/listeners.h"
 
+#include <format>
 #include <string>
 #include <utility>
 
@@ -13,7 +14,7 @@ namespace {
 void WarnIfNameIsLoopback(const HostPort& address, const std::string& flag,
                           const Listener& listener, const Logger& log) {
   if (IsLoopback(address) || !listener.IsLoopbackOnly()) return;
-  std::string instead = fmt::format("{} [::]:{}", flag, address.port);
+  std::string instead = std::format("{} [::]:{}", flag, address.port);
   if (flag == "--client-addr") instead += " --advertise-client-addr " + address.ToString();
   log.Warn(
       "address is unreachable from other machines: its host name resolves to a loopback address "

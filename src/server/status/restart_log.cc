@@ -3,10 +3,10 @@
 #include "src/server/status/restart_log.h"
 
 #include <fcntl.h>
-#include <spdlog/fmt/fmt.h>
 #include <unistd.h>
 
 #include <algorithm>
+#include <format>
 #include <fstream>
 #include <sstream>
 
@@ -34,7 +34,7 @@ RestartLog::RestartLog(const std::string& directory, std::uint64_t start_number,
   if (restarts_.size() > kMaxRestarts) restarts_.erase(restarts_.begin());
   std::string text = Header(/*running=*/true, wall);
   for (const Restart& restart : restarts_) {
-    text += fmt::format("{} {} {}\n", restart.cause, restart.stopped_ms, restart.started_ms);
+    text += std::format("{} {} {}\n", restart.cause, restart.stopped_ms, restart.started_ms);
   }
   Overwrite(text + "end\n");
 }
@@ -79,7 +79,7 @@ std::string RestartLog::ToJson(raft::Time now) const {
   const std::int64_t now_ms = started_ms_ + (now - started_).count() / 1000;
   std::string json;
   for (const Restart& restart : restarts_) {
-    json += fmt::format(R"({}{{"cause":"{}","stopped_ms_ago":{},"started_ms_ago":{}}})",
+    json += std::format(R"({}{{"cause":"{}","stopped_ms_ago":{},"started_ms_ago":{}}})",
                         json.empty() ? "" : ",", restart.cause, now_ms - restart.stopped_ms,
                         now_ms - restart.started_ms);
   }
@@ -87,7 +87,7 @@ std::string RestartLog::ToJson(raft::Time now) const {
 }
 
 std::string RestartLog::Header(bool running, WallTime wall) const {
-  return fmt::format("{} {:020} {:020}\n", running ? "running" : "stopped", start_number_,
+  return std::format("{} {:020} {:020}\n", running ? "running" : "stopped", start_number_,
                      UnixMilliseconds(wall));
 }
 

@@ -1,6 +1,6 @@
 #include "src/server/status/role_reporter.h"
 
-#include <spdlog/fmt/fmt.h>
+#include <format>
 
 #include "src/server/metrics/metrics.h"
 #include "src/server/util/clock.h"
@@ -29,8 +29,8 @@ void RoleReporter::OnSoftState(const raft::SoftState& state, raft::Time leader_h
 std::string RoleReporter::DescribeLeaderSilence(raft::Time leader_heard) const {
   const raft::Duration silence = BootTime() - leader_heard;
   const std::string leader =
-      previous_.leader == raft::kNoNode ? "any leader" : fmt::format("leader {}", previous_.leader);
-  return fmt::format("no message from {} for {} ms", leader, silence.count() / 1000);
+      previous_.leader == raft::kNoNode ? "any leader" : std::format("leader {}", previous_.leader);
+  return std::format("no message from {} for {} ms", leader, silence.count() / 1000);
 }
 
 }  // namespace quorate::server

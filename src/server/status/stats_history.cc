@@ -1,9 +1,8 @@
 #include "src/server/status/stats_history.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <nlohmann/json.hpp>
 #include <numeric>
 #include <string_view>
@@ -416,9 +415,9 @@ std::string StatsHistory::ToJson(std::size_t seconds, raft::Time now, const std:
   constexpr std::string_view kSeparator = ",\n";
   const auto sampled_ms_ago = seconds_.empty() ? 0 : (now - recorded_at_).count() / 1000;
   const std::string tail =
-      fmt::format("],\"sampled_ms_ago\":{},\"restarts\":{},\"client_certificates\":{}}}\n",
+      std::format("],\"sampled_ms_ago\":{},\"restarts\":{},\"client_certificates\":{}}}\n",
                   sampled_ms_ago, restarts, client_certificates);
-  std::string out = fmt::format("{{\"node\":{},\"seconds\":[", node_);
+  std::string out = std::format("{{\"node\":{},\"seconds\":[", node_);
   std::size_t skipped = seconds_.size();
   std::size_t bytes = out.size() + tail.size();
   while (skipped > 0 && seconds_.size() - skipped < seconds) {

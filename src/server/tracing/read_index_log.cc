@@ -1,8 +1,8 @@
 #include "src/server/tracing/read_index_log.h"
 
-#include <spdlog/fmt/ranges.h>
-
 #include <algorithm>
+#include <ranges>
+#include <string>
 
 #include "src/server/protocol/service_limits.h"
 #include "src/server/tracing/tracer.h"
@@ -50,7 +50,8 @@ void ReadIndexLog::Log(const ReadIndexRecord& record, bool slow, raft::Time now)
   std::uint64_t suppressed = 0;
   const bool notable = slow || !record.granted;
   if (!log_.debugging() && !(notable && log_limit_.Allow(now, suppressed))) return;
-  const std::string ids = fmt::format("{}", fmt::join(record.origins.request_ids, " "));
+  const std::string ids =
+      std::ranges::to<std::string>(record.origins.request_ids | std::views::join_with(' '));
   const double millis = static_cast<double>(record.took.count()) / 1000;
   const Logger::Fields fields = {{"request_id", ids},
                                  {"asked_by", record.asked_by},

@@ -1,9 +1,8 @@
 #include "src/server/tracing/request_lines.h"
 
-#include <spdlog/fmt/fmt.h>
-
 #include <cstddef>
 #include <cstdint>
+#include <format>
 #include <string>
 
 #include "src/server/tracing/blocker_log.h"
@@ -21,7 +20,7 @@ std::string FormatStageTimes(const Stages& stages) {
   for (std::size_t i = 0; i < kStages; ++i) {
     const auto stage = static_cast<Stage>(i);
     if (stages[stage] < raft::Duration(50)) continue;
-    text += fmt::format("{}{} {:.1f} ms", text.empty() ? "" : ", ", ToString(stage),
+    text += std::format("{}{} {:.1f} ms", text.empty() ? "" : ", ", ToString(stage),
                         InMillis(stages[stage]));
   }
   return text;

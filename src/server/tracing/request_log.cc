@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <nlohmann/json.hpp>
 #include <optional>
 #include <utility>
@@ -290,13 +291,13 @@ void RequestLog::Sample(const Request& request, std::size_t bytes) {
   const std::string& client = request.client->name;
   const bool scans = operation.frame == wire::FrameType::kScan;
   if (scans ? request.scanned_bytes >= kLongScanBytes : bytes >= kLargeRequestBytes) {
-    top_load_.large.Add(fmt::format("{} {}", operation.name, client), 1, bytes);
+    top_load_.large.Add(std::format("{} {}", operation.name, client), 1, bytes);
   }
   if (++sampled_ % kLoadSampleInterval != 0) return;
   top_load_.clients.Add(client, kLoadSampleInterval, kLoadSampleInterval);
   const std::string_view instance =
       std::string_view(request.request_id).substr(0, request.request_id.find('-'));
-  top_load_.instances.Add(fmt::format("{} {} {}", request.client->host, instance, client),
+  top_load_.instances.Add(std::format("{} {} {}", request.client->host, instance, client),
                           kLoadSampleInterval, kLoadSampleInterval);
   if (!request.key.empty())
     top_load_.keys.Add(request.key.text(), kLoadSampleInterval, kLoadSampleInterval);
