@@ -4,13 +4,13 @@
 
 #include <chrono>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
+#include "quorate/callback.h"
 #include "quorate/certificate.h"
 #include "quorate/level.h"
 #include "quorate/options.h"
@@ -40,6 +40,9 @@ struct KeyChange {
   // These two are set only for keys that have history.
   std::optional<RecordMeta> record{};           // absent if deleted
   std::optional<RecordMeta> previous_record{};  // set together with `previous`
+  // Only in MirrorOptions::on_change: this is a difference that a reload has found. If the key was
+  // deleted, `revision` is the index of the reloaded state, because that of the write is unknown.
+  bool from_reload = false;
 };
 
 // The default of WatchOptions::max_age and MirrorOptions::max_age.
@@ -83,7 +86,7 @@ struct WatchOptions {
   // Only for Watch(). Called with the reason when no node is fresh or reachable, again when the
   // reason changes, and with "" when the trouble has ended. It runs where `each` runs. An
   // exception from either ends the watch with kCallbackFailed, or leaves a blocking Watch().
-  std::function<void(const std::string& trouble)> on_trouble{};
+  Callback<void(const std::string& trouble)> on_trouble{};
   // If not 0, a page arrives as soon as the watch has reached this revision, even if nothing has
   // changed. Pages with earlier changes may precede it, so check ChangePage::next. Use the revision
   // of a strong read to learn when the watch has caught up.
@@ -92,7 +95,7 @@ struct WatchOptions {
   // A large write arrives in parts, which the client collects into one page. This is called on the
   // client's loop with each part but the last, so that the program can count the memory and cancel
   // the watch. It must not throw or block.
-  std::function<void(const std::vector<KeyChange>& part)> on_part{};
+  Callback<void(const std::vector<KeyChange>& part)> on_part{};
   // If set, each part of a large write is a page of its own, and the first page starts at this
   // position in the entry after `from`.
   std::optional<EntryOffset> offset{};
@@ -106,7 +109,7 @@ struct WatchOptions {
     return cancellation = value, *this;
   }
   WatchOptions& MaxAge(std::chrono::milliseconds value) { return max_age = value, *this; }
-  WatchOptions& OnTrouble(std::function<void(const std::string&)> value) {
+  WatchOptions& OnTrouble(Callback<void(const std::string&)> value) {
     return on_trouble = std::move(value), *this;
   }
   WatchOptions& AnswerAt(std::uint64_t value) { return answer_at = value, *this; }
@@ -115,16 +118,18 @@ struct WatchOptions {
 struct MirrorOptions {
   // While nothing changes, Mirror::Age() is refreshed at this interval.
   std::chrono::milliseconds quiet{1000};
-  // Called on the client's loop after each update of the copy. `changes` is empty if the whole
-  // range was loaded. Must not block. If it throws, the copy stays up to date and later changes are
-  // still passed to it. Mirror::Trouble() reports the exception until a later call returns.
-  std::function<void(const std::vector<KeyChange>& changes)> on_change{};
+  // Called on the client's loop after each update of the copy. After a reload, `changes` has all
+  // differences from the old copy, in key order. It is empty after the initial load, and after a
+  // reload without differences. Must not block. If it throws, the copy stays up to date and later
+  // changes are still passed to it. Mirror::Trouble() reports the exception until a later call
+  // returns.
+  Callback<void(const std::vector<KeyChange>& changes)> on_change{};
   std::chrono::milliseconds max_age = kDefaultWatchMaxAge;  // as in WatchOptions
   // Of the initial load. With kEventual, any node can load the copy, even without a quorum.
   quorate::Level level = kStrong;
 
   MirrorOptions& Quiet(std::chrono::milliseconds value) { return quiet = value, *this; }
-  MirrorOptions& OnChange(std::function<void(const std::vector<KeyChange>&)> value) {
+  MirrorOptions& OnChange(Callback<void(const std::vector<KeyChange>&)> value) {
     return on_change = std::move(value), *this;
   }
   MirrorOptions& MaxAge(std::chrono::milliseconds value) { return max_age = value, *this; }
@@ -148,15 +153,24 @@ class Mirror {
   // Client::AsyncWaitFor() works.
   Result<Token> WaitFor(const Token& token, std::chrono::milliseconds time) const;
 
-  // Returns the key's item, or nothing if the key does not exist, provided that Age() is at most
-  // `max_age`. kWaitForever also accepts an unknown age. kStale: the copy may be older.
-  // kNotCaughtUp: it is not loaded yet. kInvalid: the key is outside the range. Never waits.
-  // Items have no TTL. Only keys that have history have a lease and a version.
+  // These three read the copy, provided that Age() is at most `max_age`. kWaitForever accepts any
+  // age. They never wait. kNotCaughtUp: the copy is not loaded yet, so call Wait() first. kStale:
+  // it may be older than `max_age`. Items have no TTL, and only keys that have history have a lease
+  // and a version.
+
+  // Returns the key's item, or nothing if the key does not exist. kInvalid: it is outside the
+  // range.
   Result<std::optional<Item>> Read(StringViewArg key, std::chrono::milliseconds max_age) const;
-  // These three ignore the age, and find nothing before the initial load.
-  std::optional<Item> Get(StringViewArg key) const;
-  std::vector<Item> Items() const;  // sorted by key
-  std::size_t size() const;
+  // Returns all items, sorted by key.
+  Result<std::vector<Item>> ReadAll(std::chrono::milliseconds max_age) const;
+  // Returns the number of keys.
+  Result<std::size_t> Count(std::chrono::milliseconds max_age) const;
+
+  // A read must be able to fail. Compilers quote these lines, so each comment is an error message.
+  void Get(StringViewArg key) const = delete;  // use Read(key, kWaitForever).value()
+  void Items() const = delete;                 // use ReadAll(kWaitForever).value()
+  void size() const = delete;                  // use Count(kWaitForever).value()
+
   Token at() const;  // the position of the copy; empty before the initial load
   // The copy includes all writes committed more than this long ago. Absent if no bound is known.
   std::optional<std::chrono::microseconds> Age() const;
