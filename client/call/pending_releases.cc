@@ -3,6 +3,8 @@
 #include <boost/asio/post.hpp>
 #include <thread>
 
+#include "client/common/timed_wait.h"
+
 namespace quorate::internal {
 namespace {
 
@@ -43,10 +45,10 @@ void PendingReleases::Wait(boost::asio::io_context& loop) {
   auto& idle = boost::asio::use_service<IdleLoopMark>(context);
   const auto max_delay = idle.Take() ? kMaxIdleLoopDelay : kMaxLoopDelay;
   std::unique_lock lock(mutex_);
-  if (!changed_.wait_for(lock, max_delay, [this] { return phase_ != Phase::kOpen; })) {
+  if (!WaitFor(changed_, lock, max_delay, [this] { return phase_ != Phase::kOpen; })) {
     return idle.Set(loop);
   }
-  changed_.wait_for(lock, kMaxReleaseTime, [this] { return phase_ == Phase::kClosed; });
+  WaitFor(changed_, lock, kMaxReleaseTime, [this] { return phase_ == Phase::kClosed; });
 }
 
 }  // namespace quorate::internal

@@ -30,6 +30,8 @@ class QUORATE_THREAD_ANNOTATION(capability("mutex")) Mutex {
   bool try_lock() QUORATE_THREAD_ANNOTATION(try_acquire_capability(true)) {
     return mutex_.try_lock();
   }
+  // For a wait on a std::condition_variable.
+  std::mutex& native() QUORATE_REQUIRES(this) { return mutex_; }
 
  private:
   std::mutex mutex_;

@@ -11,6 +11,7 @@
 
 #include "client/call/call.h"
 #include "client/common/code_pin.h"
+#include "client/common/timed_wait.h"
 #include "client/core/core.h"
 #include "client/recipes/composed_operation.h"
 
@@ -36,7 +37,7 @@ struct Waiting {
   // Returns nothing if the value has not arrived within `time`.
   std::optional<T> Take(std::chrono::milliseconds time) {
     std::unique_lock lock(mutex);
-    arrived.wait_for(lock, time, [this] { return value.has_value(); });
+    WaitFor(arrived, lock, time, [this] { return value.has_value(); });
     std::optional<T> taken = std::move(value);
     lock.unlock();
     CodePin::SetIfRequested();  // The call may have looked up a member's name.

@@ -49,7 +49,7 @@ struct Mirror::State : std::enable_shared_from_this<State> {
   const Cancellation stop = Cancellation::Make();
   const internal::CallbackGatePtr gate = std::make_shared<internal::CallbackGate>();
   mutable Mutex mutex;
-  mutable std::condition_variable_any updated;
+  mutable std::condition_variable updated;
   Timers timers QUORATE_GUARDED_BY(mutex);
   std::map<std::string, Item, std::less<>> items QUORATE_GUARDED_BY(mutex);
   Token at QUORATE_GUARDED_BY(mutex);

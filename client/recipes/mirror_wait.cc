@@ -13,11 +13,12 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <utility>
 
-#include "client/call/cancellation.h"
 #include "client/common/situation.h"
+#include "client/common/timed_wait.h"
 #include "client/core/core.h"
 #include "client/recipes/calls.h"
 #include "client/recipes/composed_operation.h"
@@ -125,7 +126,8 @@ class MirrorWaiter : public std::enable_shared_from_this<MirrorWaiter> {
     const MutexLock lock(state.mutex);  // A long wait must not delay a fork.
     if (IsIncludedIn(state.at) || failure_) return;
     const TimePoint wake = WakeTime(static_cast<bool>(state.at));
-    state.updated.wait_for(state.mutex, std::min(TimeUntil(wake), kMirrorEndCheck));
+    WaitUntil(state.updated, state.mutex.native(),
+              std::min<TimePoint>(wake, Clock::now() + kMirrorEndCheck));
   }
 
   void SendProbe(const Token& from) {
@@ -219,18 +221,16 @@ class MirrorWaitOperation final : public ComposedOperation<Token> {
     waiter_ = std::make_shared<MirrorWaiter>(*state_, token_, time_, slot_, [weak] {
       if (const auto self = weak.lock()) self->timer_->cancel();
     });
-    if (slot_) {
-      slot_.state()->on_cancel = [weak, loop = state_->loop] {
-        loop->Post([weak] {
-          if (const auto self = weak.lock()) self->OnCancelled();
-        });
-      };
-    }
     {
       const ForkSafeLock lock(state_->mutex);
       timer_.emplace(core->strand().executor());
       registration_ = state_->timers.emplace(token_.index, &*timer_);
     }
+    on_cancel_.emplace(slot_.stop_token(), [weak, loop = state_->loop] {
+      loop->Post([weak] {
+        if (const auto self = weak.lock()) self->OnCancelled();
+      });
+    });
     core->strand().Post([self = Self()] { self->Step(); });
   }
 
@@ -271,6 +271,7 @@ class MirrorWaitOperation final : public ComposedOperation<Token> {
   std::optional<boost::asio::steady_timer> timer_;
   Mirror::State::Timers::iterator registration_;  // valid if there is a timer
   bool cancelled_ = false;
+  std::optional<std::stop_callback<std::function<void()>>> on_cancel_;
 };
 
 }  // namespace
@@ -293,7 +294,8 @@ bool Mirror::Wait(milliseconds time) const {
   while (!state.at && !state.stopped()) {
     const milliseconds left = internal::TimeUntil(deadline);
     if (left.count() <= 0) break;
-    state.updated.wait_for(state.mutex, std::min(left, internal::kMirrorEndCheck));
+    WaitUntil(state.updated, state.mutex.native(),
+              internal::Clock::now() + std::min(left, internal::kMirrorEndCheck));
   }
   return static_cast<bool>(state.at);
 }
