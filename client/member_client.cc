@@ -1,14 +1,8 @@
 #include "client/member_client.h"
 
 #include "client/call/call.h"
-#include "client/core/core.h"
 
 namespace quorate {
-
-MemberClient::MemberClient(boost::asio::io_context& loop, const MemberOptions& member)
-    : Client(loop, member.options) {
-  core_->SetTokenKey(member.token_key);
-}
 
 internal::CallPtr MemberClient::KeepingView(internal::CallPtr call, bool keeps_view) {
   call->keeps_view = keeps_view;

@@ -8,22 +8,20 @@
 #include <utility>
 #include <vector>
 
+#include "client/types/member_options.h"
 #include "quorate/client.h"
 
 namespace quorate {
-
-struct MemberOptions {
-  Options options{};
-  // In place of the password of Options::sign_in: the user's entry in Access::token_keys.
-  std::string token_key{};
-};
 
 // A write can ask the leader to keep a view of its state. While the leader has that view, no later
 // compaction affects an as-of read there whose `kept_view` is the write's revision. A `kept_view`
 // of 0 makes an ordinary read.
 class MemberClient : public Client {
  public:
-  MemberClient(boost::asio::io_context& loop, const MemberOptions& member);
+  // These correspond to the constructors of Client.
+  explicit MemberClient(const MemberOptions& options) : Client(nullptr, options) {}
+  MemberClient(boost::asio::io_context& loop, const MemberOptions& options)
+      : Client(&loop, options) {}
 
   template <typename Done>
   void AsyncExecuteForView(const RangeTransaction& transaction, const WriteOptions& o,

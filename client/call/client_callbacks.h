@@ -1,34 +1,22 @@
 // The gates for the callbacks that end with their client. Completion handlers pass no gate.
 #pragma once
 
-#include <cstdint>
-#include <map>
 #include <memory>
-#include <string>
-#include <utility>
 #include <variant>
 
 #include "client/call/call.h"
 #include "client/call/callback_gate.h"
-#include "quorate/options.h"
+#include "client/types/member_options.h"
 
 namespace quorate::internal {
 
 struct ClientCallbacks {
-  Options WithGates(Options options) const {
+  MemberOptions WithGates(MemberOptions options) const {
     AddGate(options.observer.on_call, observers);
     AddGate(options.observer.on_log, observers);
     AddGate(options.observer.on_span, observers);
     AddGate(options.observer.on_restore, observers);
     AddGate(options.is_cluster, observers);
-    if (!options.member_address) return options;
-    // A pending release may outlive the gate, and must not dial an address that was overridden.
-    options.member_address =
-        [gate = observers, ask = std::move(options.member_address),
-         last = std::map<std::uint64_t, std::string>()](std::uint64_t member) mutable {
-          if (const CallbackGate::Entry entry(*gate); entry) last[member] = ask(member);
-          return last[member];
-        };
     return options;
   }
 

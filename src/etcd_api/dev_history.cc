@@ -4,7 +4,8 @@
 
 namespace quorate::etcd_api {
 
-DevHistory::DevHistory(boost::asio::io_context& loop, const Options& client_options, Done done)
+DevHistory::DevHistory(boost::asio::io_context& loop, const MemberOptions& client_options,
+                       Done done)
     : done_(std::move(done)), client_(loop, client_options) {
   client_.AsyncEnableHistory({}, [this](const Result<HistoryReply>& reply) { OnReply(reply); });
 }

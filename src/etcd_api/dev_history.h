@@ -5,7 +5,7 @@
 #include <functional>
 
 #include "client/common/validation.h"
-#include "quorate/client.h"
+#include "client/member_client.h"
 
 namespace quorate::etcd_api {
 
@@ -15,13 +15,13 @@ class DevHistory {
   // The error says why history cannot be switched on.
   using Done = std::function<void(const Validation<>&)>;
 
-  DevHistory(boost::asio::io_context& loop, const Options& client_options, Done done);
+  DevHistory(boost::asio::io_context& loop, const MemberOptions& client_options, Done done);
 
  private:
   void OnReply(const Result<HistoryReply>& reply);
 
   const Done done_;
-  Client client_;
+  MemberClient client_;
 };
 
 }  // namespace quorate::etcd_api

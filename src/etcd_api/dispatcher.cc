@@ -44,7 +44,7 @@ Status AccessControlOffStatus() {
                   "(docs/operations/access-control.md)");
 }
 
-Options PoolOptions(Options options) {
+MemberOptions PoolOptions(MemberOptions options) {
   options.name = "etcd";
   options.gateway = true;
   // A client serves many callers, and one caller's reads say nothing about what another has seen.

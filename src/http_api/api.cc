@@ -74,7 +74,7 @@ std::expected<const Route*, HttpReply> ParseTarget(Exchange& exchange) {
   return found->route;
 }
 
-Options ClientOptions(Options options) {
+MemberOptions ClientOptions(MemberOptions options) {
   options.name = "http";
   options.gateway = true;
   // The client serves many callers, and one caller's reads say nothing about what another has seen.
@@ -86,7 +86,7 @@ Options ClientOptions(Options options) {
 }  // namespace
 }  // namespace http_api
 
-HttpApi::HttpApi(boost::asio::io_context& loop, std::uint64_t node_id, const Options& cluster,
+HttpApi::HttpApi(boost::asio::io_context& loop, std::uint64_t node_id, const MemberOptions& cluster,
                  gateway::AccessRules access_rules, HttpLoad& load)
     : node_id_(node_id),
       load_(load),

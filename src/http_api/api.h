@@ -34,7 +34,7 @@ class HttpApi {
  public:
   // `cluster` says how to reach the members. Its only endpoint is this node's client port.
   // `load` must outlive the loop's handlers.
-  HttpApi(boost::asio::io_context& loop, std::uint64_t node_id, const Options& cluster,
+  HttpApi(boost::asio::io_context& loop, std::uint64_t node_id, const MemberOptions& cluster,
           gateway::AccessRules access_rules, HttpLoad& load);
 
   static bool Owns(std::string_view path) { return path == "/v1" || path.starts_with("/v1/"); }
@@ -46,7 +46,7 @@ class HttpApi {
            (request.method == "PATCH" && request.path().starts_with("/v1/leases/"));
   }
   // The options with which this node connects to the members as itself.
-  const Options& client_options() const { return clients_->options(); }
+  const MemberOptions& client_options() const { return clients_->options(); }
   const gateway::AccessRules& access_rules() const { return access_rules_; }
   const gateway::Lanes& lanes() const { return lanes_; }
   // Applies the AccessRules. The error is the 403 reply. Handle() also does this, but a server can

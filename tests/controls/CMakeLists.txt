@@ -34,7 +34,7 @@ set(SKIP_UNCHANGED _ZNK7quorate7storage9ChangeLog13SkipUnchangedESt17basic_strin
 set(DRAIN_WATCHES _ZN7quorate7EtcdApi12DrainWatchesEv)
 set(GIVE_WAY _ZN7quorate6server7Replica7GiveWayEm)
 set(TRANSFER _ZN7quorate6server7Replica18TransferLeadershipEm)
-set(CLIENT_POOL _ZN7quorate7gateway10ClientPoolC1ERN5boost4asio10io_contextENS_7OptionsERNS_8HttpLoadE)
+set(CLIENT_POOL _ZN7quorate7gateway10ClientPoolC1ERN5boost4asio10io_contextENS_13MemberOptionsERNS_8HttpLoadE)
 foreach(method GIVE_WAY TRANSFER CLIENT_POOL
                PARSE_LEVEL HTTP_HANDLE ETCD_HANDLE WAKE_ON_RELEASE MAKE_HELLO MAKE_REPLY INSTALLED SKIP_UNCHANGED DRAIN_WATCHES)
   target_compile_definitions(quorated-controls PRIVATE QUORATE_${method}="${${method}}")

@@ -60,12 +60,13 @@ Transfer WrappedTransfer(void* replica, raft::NodeId target) {
   return RealTransfer(replica, target);
 }
 
-void RealClientPool(void* pool, boost::asio::io_context& loop, Options options,
+void RealClientPool(void* pool, boost::asio::io_context& loop, MemberOptions options,
                     HttpLoad& load) asm("__real_" QUORATE_CLIENT_POOL);
-void WrappedClientPool(void* pool, boost::asio::io_context& loop, Options options,
+void WrappedClientPool(void* pool, boost::asio::io_context& loop, MemberOptions options,
                        HttpLoad& load) asm("__wrap_" QUORATE_CLIENT_POOL);
 
-void WrappedClientPool(void* pool, boost::asio::io_context& loop, Options options, HttpLoad& load) {
+void WrappedClientPool(void* pool, boost::asio::io_context& loop, MemberOptions options,
+                       HttpLoad& load) {
   if (port_never_races) options.race_reads = false;
   RealClientPool(pool, loop, std::move(options), load);
 }

@@ -11,6 +11,7 @@
 #include "base/key_set.h"
 #include "client/common/etcd_limits.h"
 #include "client/common/parse.h"
+#include "client/types/member_options.h"
 #include "quorate/level.h"
 #include "quorate/options.h"
 #include "src/etcd_api/rpc/reported_state.h"
@@ -37,7 +38,7 @@ struct Node {
   // The node's current Raft term, which never decreases.
   std::function<std::uint64_t()> term;
   // Connects to the cluster as this node. Its only endpoint is this node's client port.
-  Options client_options;
+  MemberOptions client_options;
   Level serializable = kEventual;  // the level of `serializable` reads
   // For memory that belongs to no connection. A call has its own account: Call::memory().
   memory::Pools pools{};

@@ -23,7 +23,7 @@ std::shared_ptr<memory::Account> NewPortAccount(const HttpLoad& load, std::strin
 
 }  // namespace
 
-ClientPool::ClientPool(boost::asio::io_context& loop, Options options, HttpLoad& load)
+ClientPool::ClientPool(boost::asio::io_context& loop, MemberOptions options, HttpLoad& load)
     : loop_(internal::DeclareSingleThreaded(loop)),
       options_(std::move(options)),
       load_(load),
@@ -31,7 +31,7 @@ ClientPool::ClientPool(boost::asio::io_context& loop, Options options, HttpLoad&
       totals_(load.shared->Get<Totals>()),
       memory_(NewPortAccount(load, "clients")),
       temporary_memory_(NewPortAccount(load, "temporary clients")),
-      own_(std::make_shared<UserClient>(loop, MemberOptions{options_}, load, memory_,
+      own_(std::make_shared<UserClient>(loop, options_, load, memory_,
                                         UserClient::Lifetime::kPooled)),
       sweep_timer_(loop) {}
 
@@ -70,9 +70,10 @@ bool ClientPool::IsVerified(const Credentials& credentials, const Address& from)
 std::shared_ptr<UserClient> ClientPool::MakeClient(const Credentials& credentials,
                                                    const std::string& label,
                                                    UserClient::Lifetime lifetime) {
-  MemberOptions member{.options = options_, .token_key = credentials.token_key};
-  member.options.sign_in = {.user = credentials.user, .secret = credentials.secret};
-  member.options.name.append(" ").append(label);
+  MemberOptions member = options_;
+  member.token_key = credentials.token_key;
+  member.sign_in = {.user = credentials.user, .secret = credentials.secret};
+  member.name.append(" ").append(label);
   const bool pooled = lifetime == UserClient::Lifetime::kPooled;
   return std::make_shared<UserClient>(loop_, member, load_, pooled ? memory_ : temporary_memory_,
                                       lifetime);

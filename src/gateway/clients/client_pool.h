@@ -34,9 +34,9 @@ namespace quorate::gateway {
 // Each thread of a port has its own pool. They share their limits, and what they know of passwords.
 class ClientPool : public std::enable_shared_from_this<ClientPool> {
  public:
-  ClientPool(boost::asio::io_context& loop, Options options, HttpLoad& load);
+  ClientPool(boost::asio::io_context& loop, MemberOptions options, HttpLoad& load);
 
-  const Options& options() const { return options_; }
+  const MemberOptions& options() const { return options_; }
   std::shared_ptr<ReadConfirmer> NewReadConfirmer();
   // `from` is the caller's address. While the pool is full, further users get temporary clients.
   // Returns null if a password would have to be verified while too many others are being verified.
@@ -80,7 +80,7 @@ class ClientPool : public std::enable_shared_from_this<ClientPool> {
   void Sweep();
 
   boost::asio::io_context& loop_;
-  const Options options_;
+  const MemberOptions options_;
   HttpLoad& load_;
   const std::shared_ptr<Logins> logins_;
   const std::shared_ptr<Totals> totals_;

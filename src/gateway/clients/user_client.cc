@@ -23,7 +23,7 @@ std::optional<std::size_t> LaneClientIndex(Lane lane) {
 UserClient::UserClient(boost::asio::io_context& loop, const MemberOptions& member, HttpLoad& load,
                        const ClientMemory& memory, Lifetime lifetime)
     : client(loop, member),
-      usage(load.shared->Get<UserUsage>(member.options.sign_in.user)),
+      usage(load.shared->Get<UserUsage>(member.sign_in.user)),
       scanners(std::make_shared<ScannerPool>(loop, member, memory, usage)),
       loop_(loop),
       member_(member),

@@ -51,14 +51,14 @@ class UserClient : public std::enable_shared_from_this<UserClient> {
   HttpLoad& load() const { return load_; }
   const ClientMemory& memory() const { return memory_; }
   // Empty if the client connects as a member.
-  const std::string& name() const { return member_.options.sign_in.user; }
+  const std::string& name() const { return member_.sign_in.user; }
   // The nodes have accepted the user's password, or it needs none.
   bool is_verified() const {
-    return lifetime_ == Lifetime::kPooled || member_.options.sign_in.secret.empty();
+    return lifetime_ == Lifetime::kPooled || member_.sign_in.secret.empty();
   }
   bool is_temporary() const { return lifetime_ == Lifetime::kTemporary; }
   // This client's name in the nodes' logs.
-  const std::string& label() const { return member_.options.name; }
+  const std::string& label() const { return member_.name; }
 
   // Called when the cluster denies the user, for example after a password change. It gets the
   // caller's address, unless the denied request was the port's own.

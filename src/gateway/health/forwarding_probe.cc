@@ -38,7 +38,7 @@ void ForwardingProbe::Tick() {
   const std::string address = leader == 0 ? "" : deps_.address_of(leader);
   if (address.empty()) return;
   if (client_ == nullptr) {
-    client_ = std::make_unique<Client>(deps_.loop, deps_.client_options);
+    client_ = std::make_unique<MemberClient>(deps_.loop, deps_.client_options);
     current_ = std::make_shared<const bool>(true);
   }
   next_check_ = Clock::time_point::max();

@@ -10,7 +10,7 @@
 #include <string>
 
 #include "client/common/mutex.h"
-#include "quorate/client.h"
+#include "client/member_client.h"
 
 namespace quorate::gateway {
 
@@ -19,7 +19,7 @@ class ForwardingProbe {
  public:
   struct Deps {
     boost::asio::io_context& loop;
-    Options client_options;                                // of the ports
+    MemberOptions client_options;                          // of the ports
     std::function<std::uint64_t()> leader;                 // 0 if none is known
     std::function<std::string(std::uint64_t)> address_of;  // where the ports reach a member
     // Called when checks start to fail, and with an empty string when they succeed again.
@@ -39,7 +39,7 @@ class ForwardingProbe {
   void SetFailure(std::string failure) QUORATE_EXCLUDES(mutex_);
 
   Deps deps_;
-  std::unique_ptr<Client> client_;  // a failure or a new leader replaces it
+  std::unique_ptr<MemberClient> client_;  // a failure or a new leader replaces it
   // Expires with `client_`, whose handlers may run later.
   std::shared_ptr<const bool> current_;
   std::uint64_t leader_ = 0;

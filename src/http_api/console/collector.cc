@@ -17,7 +17,7 @@ using diagnosis::NodeReport;
 constexpr std::ptrdiff_t kHistorySeconds = 600;
 constexpr std::int64_t kOverlapSeconds = 5;
 
-Options CollectorOptions(Options options) {
+MemberOptions CollectorOptions(MemberOptions options) {
   options.name = "console";
   options.member_address = nullptr;  // the console also diagnoses the client ports
   options.timeout = ClusterCollector::kTimeout;
@@ -92,11 +92,11 @@ bool PrependSamples(Json& older, Json& newer) {
 
 }  // namespace
 
-ClusterCollector::ClusterCollector(Options options, Visibility visibility)
+ClusterCollector::ClusterCollector(MemberOptions options, Visibility visibility)
     : options_(CollectorOptions(std::move(options))), visibility_(visibility) {}
 
 const ClusterData& ClusterCollector::Collect() {
-  if (client_ == nullptr) client_ = std::make_unique<Client>(options_);
+  if (client_ == nullptr) client_ = std::make_unique<MemberClient>(options_);
   std::vector<NodeDocument> members;
   for (NodeReport& report : FetchStatuses()) {
     const auto known = std::ranges::find(data_.members, report.id,

@@ -12,7 +12,7 @@
 #include <string>
 #include <vector>
 
-#include "quorate/client.h"
+#include "client/member_client.h"
 #include "src/diagnosis/node_report.h"
 
 namespace quorate::http_api {
@@ -40,7 +40,7 @@ class ClusterCollector {
   static constexpr std::chrono::milliseconds kTimeout{2000};
 
   // The only endpoint in `options` is this node's client port.
-  ClusterCollector(Options options, Visibility visibility);
+  ClusterCollector(MemberOptions options, Visibility visibility);
 
   // Blocks until every member has answered or timed out. Only new samples are transferred. The
   // result is valid until the next call.
@@ -62,11 +62,11 @@ class ClusterCollector {
   Json FetchGlobalPrefixes();
   std::vector<bool> Responding() const;
 
-  const Options options_;
+  const MemberOptions options_;
   const CallOptions call_{.cancellation = Cancellation::Make()};
   const Visibility visibility_;
   std::atomic<bool> stopped_ = false;
-  std::unique_ptr<Client> client_;
+  std::unique_ptr<MemberClient> client_;
   std::chrono::steady_clock::time_point collected_at_;
   ClusterData data_;
 };

@@ -57,8 +57,8 @@ std::string ApiEndpoint(const ServerOptions& options, const boost::asio::ip::tcp
                                                  : local;
 }
 
-Options ClusterOptionsOf(const HttpRouter::Deps& deps) {
-  Options options;
+MemberOptions ClusterOptionsOf(const HttpRouter::Deps& deps) {
+  MemberOptions options;
   options.endpoints = {ApiEndpoint(deps.options, deps.client_endpoint)};
   options.tls = ApiClientTls(deps.security);
   options.sign_in_without_tls = deps.options.tls.trusts_network;
@@ -241,7 +241,7 @@ void HttpRouter::RenderMetrics(HttpReplyCallback done) {
 OverviewFeed& HttpRouter::FeedFor(const std::string& user) {
   using http_api::Visibility;
   Visibility visibility = Visibility::kStatus;
-  Options options = client_options();
+  MemberOptions options = client_options();
   if (node_ && ValidateAdmin(user)) {
     const auto access = node_->replica.state().access();
     const bool authenticated = access != nullptr && access->enforced;

@@ -61,7 +61,7 @@ class HttpRouter {
   explicit HttpRouter(const Deps& deps);
 
   // The settings of the HTTP API, from which the etcd API derives its own. Thread-safe.
-  const Options& client_options() const { return apis_.front()->client_options(); }
+  const MemberOptions& client_options() const { return apis_.front()->client_options(); }
   const gateway::AccessRules& access_rules() const { return apis_.front()->access_rules(); }
 
   // Enables the paths that need a running node. Before this call they return 503 with the startup

@@ -24,7 +24,7 @@ class OverviewFeed {
   static constexpr std::chrono::seconds kIdleTimeout{30};
   static constexpr std::size_t kMaxWaitingViewers = 64;
 
-  OverviewFeed(const Options& client_options, http_api::Visibility visibility)
+  OverviewFeed(const MemberOptions& client_options, http_api::Visibility visibility)
       : collector_(client_options, visibility) {}
   ~OverviewFeed();
 
