@@ -2,9 +2,31 @@
 
 #include <utility>
 
+#include "client/call/stop_signal.h"
 #include "client/common/fork.h"
 
 namespace quorate {
+
+namespace {
+
+// `state` is a copy, because a stop callback may destroy the Cancellation.
+void CancelState(const std::shared_ptr<Cancellation::State> state) {
+  std::stop_source source(std::nostopstate);
+  {
+    const ForkGuard fork_guard;
+    const std::lock_guard lock(state->mutex);
+    if (std::exchange(state->cancelled, true)) return;
+    source = state->source;
+  }
+  for (auto& [client, calls] : state->subscribers) client->Cancel({state, &calls});
+  source.request_stop();
+}
+
+}  // namespace
+
+Cancellation::Cancellation(const std::stop_token& token) {
+  if (token.stop_possible()) *this = internal::CancelledByAny({token});
+}
 
 Cancellation Cancellation::Make() {
   Cancellation made;
@@ -13,15 +35,36 @@ Cancellation Cancellation::Make() {
 }
 
 void Cancellation::Cancel() const {
-  if (state_ == nullptr) return;
-  {
-    const ForkGuard fork_guard;
-    const std::lock_guard lock(state_->mutex);
-    if (std::exchange(state_->cancelled, true)) return;
+  if (state_ != nullptr) CancelState(state_);
+}
+
+std::stop_token Cancellation::stop_token() const {
+  if (state_ == nullptr) return {};
+  const ForkGuard fork_guard;
+  const std::lock_guard lock(state_->mutex);
+  if (state_->cancelled) return internal::StoppedToken();
+  if (!state_->source.stop_possible()) state_->source = std::stop_source();
+  return state_->source.get_token();
+}
+
+// Adding and removing a trigger locks the token's state, which a forked child may need.
+Cancellation internal::CancelledByAny(std::initializer_list<std::stop_token> tokens) {
+  const Cancellation made = Cancellation::Make();
+  const ForkGuard fork_guard;
+  for (const std::stop_token& token : tokens) {
+    made.state()->triggers.emplace_front(token, Cancellation::State::Trigger{made.state()});
   }
-  const std::shared_ptr<State> state = state_;  // a cancelled call's handler may destroy `this`
-  for (auto& [client, calls] : state->subscribers) client->Cancel({state, &calls});
-  if (state->on_cancel) state->on_cancel();
+  return made;
+}
+
+Cancellation::State::~State() {
+  if (triggers.empty()) return;
+  const ForkGuard fork_guard;
+  triggers.clear();
+}
+
+void Cancellation::State::Trigger::operator()() const {
+  if (auto alive = state.lock()) CancelState(std::move(alive));
 }
 
 internal::CallList* Cancellation::State::Subscribe(

@@ -149,7 +149,8 @@ CallPtr AsyncCalls::MakeGet(std::string_view key, const ReadOptions& o) {
   return call;
 }
 
-CallPtr AsyncCalls::MakeMultiGet(const std::vector<std::string>& keys, const ReadOptions& o) {
+CallPtr AsyncCalls::MakeMultiGet(KeysArg key_list, const ReadOptions& o) {
+  std::vector<std::string> keys = std::move(key_list).Take();
   CallPtr call = NewPointRead(kMultiGet, o);
   if (keys.size() > wire::kMaxMultiGetKeys) {
     Reject(*call, Invalid(std::to_string(keys.size()) + " keys requested, but a multi-get takes at most " +
@@ -163,7 +164,7 @@ CallPtr AsyncCalls::MakeMultiGet(const std::vector<std::string>& keys, const Rea
   if (!call->invalid && bytes > kMaxMultiGetKeyBytes) {
     Reject(*call, TooLarge("a key list", bytes, kMaxMultiGetKeyBytes));
   }
-  if (!call->invalid) call->request = internal::MultiGetRequest{.keys = keys};
+  if (!call->invalid) call->request = internal::MultiGetRequest{.keys = std::move(keys)};
   return call;
 }
 

@@ -27,7 +27,7 @@ Validation<ErrorPtr> ValidateRange(const Range& range);
 
 // Makes the call fail with `error` when it is started. Replaces an earlier error.
 inline void Reject(Call& call, std::unexpected<ErrorPtr> error) {
-  call.invalid = std::move(error.value());
+  call.invalid = std::move(error.error());
 }
 
 // Rejects the call if `validation` has failed, but keeps an earlier error.

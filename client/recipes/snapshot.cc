@@ -97,9 +97,9 @@ Result<GetReply> SnapshotReader::Get(StringViewArg key, const ReadOptions& o) co
   return ReadThrough<GetReply>(core_, Calls::MakeGet(key, AtSnapshot(token_, o)));
 }
 
-Result<MultiGetReply> SnapshotReader::MultiGet(const std::vector<std::string>& keys,
-                                               const ReadOptions& o) const {
-  return ReadThrough<MultiGetReply>(core_, Calls::MakeMultiGet(keys, AtSnapshot(token_, o)));
+Result<MultiGetReply> SnapshotReader::MultiGet(KeysArg keys, const ReadOptions& o) const {
+  return ReadThrough<MultiGetReply>(core_,
+                                    Calls::MakeMultiGet(std::move(keys), AtSnapshot(token_, o)));
 }
 
 Result<ScanPage> SnapshotReader::Scan(const Range& range, const ScanOptions& o) const {
@@ -110,8 +110,7 @@ Result<ScanPage> SnapshotReader::ScanNext(Cursor cursor, const ScanOptions& o) c
   return ReadThrough<ScanPage>(core_, Calls::MakeScanNext(cursor, AtSnapshot(token_, o)));
 }
 
-Result<ScanSummary> SnapshotReader::ForEach(const Range& range,
-                                            const std::function<bool(Item&)>& each,
+Result<ScanSummary> SnapshotReader::ForEach(const Range& range, const Callback<bool(Item&)>& each,
                                             const ScanOptions& o) const {
   return ReadThrough<ScanSummary>(core_, Calls::MakeForEach(range, each, AtSnapshot(token_, o)));
 }

@@ -270,8 +270,8 @@ Result<GetReply> Txn::Get(StringViewArg key) {
   return reply;
 }
 
-Result<std::vector<Item>> Txn::MultiGet(const std::vector<std::string>& keys) {
-  return attempt_.Get(keys);
+Result<std::vector<Item>> Txn::MultiGet(const KeysArg& keys) {
+  return attempt_.Get(keys.get());
 }
 
 Result<std::vector<Item>> Txn::Scan(const Range& range, const TxnScanOptions& o) {

@@ -52,7 +52,7 @@ internal::CallPtr AsyncCalls::MakeNextChanges(const Range& range, const WatchOpt
 // been compacted away, or if a callback throws.
 class AsyncCalls::WatchOperation final : public internal::ComposedOperation<Token> {
  public:
-  WatchOperation(Range range, std::function<bool(ChangePage&)> each, WatchOptions o)
+  WatchOperation(Range range, Callback<bool(ChangePage&)> each, WatchOptions o)
       : range_(std::move(range)), each_(std::move(each)), quiet_(o.quiet), options_(std::move(o)) {}
 
  private:
@@ -92,7 +92,7 @@ class AsyncCalls::WatchOperation final : public internal::ComposedOperation<Toke
   }
 
   const Range range_;
-  const std::function<bool(ChangePage&)> each_;
+  const Callback<bool(ChangePage&)> each_;
   const milliseconds quiet_;  // as the caller set it
   WatchOptions options_;
   milliseconds delay_{0};  // before the next call; 0 unless the last one failed
@@ -100,7 +100,7 @@ class AsyncCalls::WatchOperation final : public internal::ComposedOperation<Toke
 };
 
 internal::ComposedOperationPtr<Token> AsyncCalls::MakeWatch(const Range& range,
-                                                            std::function<bool(ChangePage&)> each,
+                                                            Callback<bool(ChangePage&)> each,
                                                             const WatchOptions& o) {
   return std::make_shared<WatchOperation>(range, std::move(each), o);
 }

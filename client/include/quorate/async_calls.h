@@ -10,7 +10,6 @@
 #include <chrono>
 #include <concepts>
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
@@ -21,10 +20,12 @@
 #include "quorate/abi.h"
 #include "quorate/access.h"
 #include "quorate/administration.h"
+#include "quorate/callback.h"
 #include "quorate/cancellation_slot.h"
 #include "quorate/election.h"
 #include "quorate/handler.h"
 #include "quorate/handler_executor.h"
+#include "quorate/keys_arg.h"
 #include "quorate/lock.h"
 #include "quorate/members.h"
 #include "quorate/options.h"
@@ -37,6 +38,8 @@
 #include "quorate/write.h"
 
 namespace quorate {
+
+struct MemberOptions;
 
 namespace internal {
 class Core;
@@ -154,16 +157,16 @@ class AsyncCalls {
   }
   // `each` takes a const LeaderInfo& and returns false to stop. It runs on the loop's thread.
   template <std::invocable<const LeaderInfo&> Each, typename CompletionToken>
-  auto AsyncObserve(StringViewArg name, const Each& each, const WatchOptions& o,
+  auto AsyncObserve(StringViewArg name, Each&& each, const WatchOptions& o,
                     CompletionToken&& token) {
-    return Initiate<LeaderInfo>(MakeObserveLeader(name, each, o),
+    return Initiate<LeaderInfo>(MakeObserveLeader(name, std::forward<Each>(each), o),
                                 std::forward<CompletionToken>(token));
   }
   // `function` is an UpdateFunction. It runs on the loop's thread.
   template <typename Function, typename CompletionToken>
-  auto AsyncUpdate(StringViewArg key, const Function& function, const UpdateOptions& o,
+  auto AsyncUpdate(StringViewArg key, Function&& function, const UpdateOptions& o,
                    CompletionToken&& token) {
-    return Initiate<UpdateReply>(MakeUpdate(key, function, o),
+    return Initiate<UpdateReply>(MakeUpdate(key, std::forward<Function>(function), o),
                                  std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
@@ -171,9 +174,9 @@ class AsyncCalls {
     return Initiate<GetReply>(MakeGet(key, o), std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncMultiGet(const std::vector<std::string>& keys, const ReadOptions& o,
-                     CompletionToken&& token) {
-    return Initiate<MultiGetReply>(MakeMultiGet(keys, o), std::forward<CompletionToken>(token));
+  auto AsyncMultiGet(KeysArg keys, const ReadOptions& o, CompletionToken&& token) {
+    return Initiate<MultiGetReply>(MakeMultiGet(std::move(keys), o),
+                                   std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
   auto AsyncScan(const Range& range, const ScanOptions& o, CompletionToken&& token) {
@@ -186,9 +189,10 @@ class AsyncCalls {
   // `each` takes an Item& and returns false to stop. It runs on the loop's thread, even if the
   // handler has another executor.
   template <typename Each, typename CompletionToken>
-  auto AsyncForEach(const Range& range, const Each& each, const ScanOptions& o,
+  auto AsyncForEach(const Range& range, Each&& each, const ScanOptions& o,
                     CompletionToken&& token) {
-    return Initiate<ScanSummary>(MakeForEach(range, each, o), std::forward<CompletionToken>(token));
+    return Initiate<ScanSummary>(MakeForEach(range, std::forward<Each>(each), o),
+                                 std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
   auto AsyncScanAll(const Range& range, const ScanOptions& o, CompletionToken&& token) {
@@ -200,9 +204,9 @@ class AsyncCalls {
   }
   // `each` takes a ChangePage& and returns false to stop. It runs on the loop's thread.
   template <typename Each, typename CompletionToken>
-  auto AsyncWatch(const Range& range, const Each& each, const WatchOptions& o,
-                  CompletionToken&& token) {
-    return Initiate<Token>(MakeWatch(range, each, o), std::forward<CompletionToken>(token));
+  auto AsyncWatch(const Range& range, Each&& each, const WatchOptions& o, CompletionToken&& token) {
+    return Initiate<Token>(MakeWatch(range, std::forward<Each>(each), o),
+                           std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
   auto AsyncStatus(StringViewArg endpoint, const CallOptions& o, CompletionToken&& token) {
@@ -359,20 +363,22 @@ class AsyncCalls {
     return AsyncLeader(name, {}, std::forward<CompletionToken>(token));
   }
   template <std::invocable<const LeaderInfo&> Each, typename CompletionToken>
-  auto AsyncObserve(StringViewArg name, const Each& each, CompletionToken&& token) {
-    return AsyncObserve(name, each, WatchOptions(), std::forward<CompletionToken>(token));
+  auto AsyncObserve(StringViewArg name, Each&& each, CompletionToken&& token) {
+    return AsyncObserve(name, std::forward<Each>(each), WatchOptions(),
+                        std::forward<CompletionToken>(token));
   }
   template <typename Function, typename CompletionToken>
-  auto AsyncUpdate(StringViewArg key, const Function& function, CompletionToken&& token) {
-    return AsyncUpdate(key, function, {}, std::forward<CompletionToken>(token));
+  auto AsyncUpdate(StringViewArg key, Function&& function, CompletionToken&& token) {
+    return AsyncUpdate(key, std::forward<Function>(function), {},
+                       std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
   auto AsyncGet(StringViewArg key, CompletionToken&& token) {
     return AsyncGet(key, {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
-  auto AsyncMultiGet(const std::vector<std::string>& keys, CompletionToken&& token) {
-    return AsyncMultiGet(keys, {}, std::forward<CompletionToken>(token));
+  auto AsyncMultiGet(KeysArg keys, CompletionToken&& token) {
+    return AsyncMultiGet(std::move(keys), {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
   auto AsyncScan(const Range& range, CompletionToken&& token) {
@@ -383,8 +389,8 @@ class AsyncCalls {
     return AsyncScanNext(cursor, {}, std::forward<CompletionToken>(token));
   }
   template <typename Each, typename CompletionToken>
-  auto AsyncForEach(const Range& range, const Each& each, CompletionToken&& token) {
-    return AsyncForEach(range, each, {}, std::forward<CompletionToken>(token));
+  auto AsyncForEach(const Range& range, Each&& each, CompletionToken&& token) {
+    return AsyncForEach(range, std::forward<Each>(each), {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
   auto AsyncScanAll(const Range& range, CompletionToken&& token) {
@@ -395,8 +401,8 @@ class AsyncCalls {
     return AsyncNextChanges(range, {}, std::forward<CompletionToken>(token));
   }
   template <typename Each, typename CompletionToken>
-  auto AsyncWatch(const Range& range, const Each& each, CompletionToken&& token) {
-    return AsyncWatch(range, each, {}, std::forward<CompletionToken>(token));
+  auto AsyncWatch(const Range& range, Each&& each, CompletionToken&& token) {
+    return AsyncWatch(range, std::forward<Each>(each), {}, std::forward<CompletionToken>(token));
   }
   template <typename CompletionToken>
   auto AsyncStatus(StringViewArg endpoint, CompletionToken&& token) {
@@ -530,7 +536,8 @@ class AsyncCalls {
   class MirrorOperation;
 
   // Uses the loop of `thread`, or `loop` if `thread` is null.
-  AsyncCalls(std::shared_ptr<IoThread> thread, boost::asio::io_context* loop, Options options);
+  AsyncCalls(std::shared_ptr<IoThread> thread, boost::asio::io_context* loop,
+             MemberOptions options);
   ~AsyncCalls();
 
   static internal::CallPtr MakePut(std::string_view key, std::string_view value,
@@ -550,7 +557,7 @@ class AsyncCalls {
   static internal::CallPtr MakeOpenSession(const SessionOptions& options, const CallOptions& o);
   static internal::CallPtr MakeCloseSession(const Session& session, const CallOptions& o);
   static internal::CallPtr MakeGet(std::string_view key, const ReadOptions& o);
-  static internal::CallPtr MakeMultiGet(const std::vector<std::string>& keys, const ReadOptions& o);
+  static internal::CallPtr MakeMultiGet(KeysArg keys, const ReadOptions& o);
   static internal::CallPtr MakeScan(const Range& range, const ScanOptions& o);
   static internal::CallPtr MakeScanNext(Cursor cursor, const ScanOptions& o);
   internal::ComposedOperationPtr<Lock> MakeAcquireLock(std::string_view key,
@@ -564,12 +571,12 @@ class AsyncCalls {
   static internal::ComposedOperationPtr<LeaderInfo> MakeLeader(std::string_view name,
                                                                const ReadOptions& o);
   static internal::ComposedOperationPtr<LeaderInfo> MakeObserveLeader(
-      std::string_view name, std::function<bool(const LeaderInfo&)> each, const WatchOptions& o);
+      std::string_view name, Callback<bool(const LeaderInfo&)> each, const WatchOptions& o);
   internal::ComposedOperationPtr<UpdateReply> MakeUpdate(std::string_view key,
                                                          UpdateFunction function,
                                                          const UpdateOptions& o) const;
   static internal::ComposedOperationPtr<ScanSummary> MakeForEach(const Range& range,
-                                                                 std::function<bool(Item&)> each,
+                                                                 Callback<bool(Item&)> each,
                                                                  const ScanOptions& o);
   static internal::ComposedOperationPtr<ScanPage> MakeScanAll(const Range& range,
                                                               const ScanOptions& o);
@@ -579,7 +586,7 @@ class AsyncCalls {
       const Range& range, const WriteOptions& o);
   static internal::CallPtr MakeNextChanges(const Range& range, const WatchOptions& o);
   static internal::ComposedOperationPtr<Token> MakeWatch(const Range& range,
-                                                         std::function<bool(ChangePage&)> each,
+                                                         Callback<bool(ChangePage&)> each,
                                                          const WatchOptions& o);
   Mirror MakeMirror(const Range& range, const MirrorOptions& o);
   static internal::CallPtr MakeStatus(std::string_view endpoint, const CallOptions& o);

@@ -59,7 +59,6 @@ class KeyTtl {
   }
   void reset() { *this = KeyTtl(); }
 
-#if defined(__cpp_lib_optional) && __cpp_lib_optional >= 202110L
   template <typename Function>
   auto and_then(Function&& function) const {
     return get().and_then(std::forward<Function>(function));
@@ -72,7 +71,6 @@ class KeyTtl {
   auto or_else(Function&& function) const {
     return get().or_else(std::forward<Function>(function));
   }
-#endif
 
   friend bool operator==(const KeyTtl& a, const KeyTtl& b) { return a.get() == b.get(); }
   friend bool operator==(const KeyTtl& a, std::nullopt_t /*none*/) { return !a.has_value(); }

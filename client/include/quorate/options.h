@@ -3,14 +3,13 @@
 //   {.timeout = 50ms, .node = 2}           fields by name, in the order of the struct
 //   CallOptions().Node(2).Timeout(50ms)    setters, named like the fields, in any order
 //
-// Within a co_await only the second, and no lambda with captures: GCC 12 destroys both twice. To
-// keep such options, copy them: what the chain returns is the temporary that it began with.
+// A setter returns the object that it was called on, so keep a copy of the result of a chain, and
+// not a reference to it.
 #pragma once
 
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -18,30 +17,12 @@
 #include <string_view>
 #include <vector>
 
+#include "quorate/callback.h"
+#include "quorate/cancellation.h"
 #include "quorate/certificate.h"
 #include "quorate/result.h"
 
 namespace quorate {
-
-// Cancelling.
-
-// Give one to any number of calls; Cancel() ends those that are outstanding with kCancelled
-// (kUnknown class for writes that may have been sent). Connections and other calls stay. Copies are
-// the same. Thread-safe.
-class Cancellation {
- public:
-  Cancellation() = default;  // cancels nothing
-  [[nodiscard]] static Cancellation Make();
-
-  void Cancel() const;
-  explicit operator bool() const { return state_ != nullptr; }
-
-  struct State;
-  const std::shared_ptr<State>& state() const { return state_; }
-
- private:
-  std::shared_ptr<State> state_;
-};
 
 // Watching a client.
 
@@ -60,8 +41,7 @@ struct CallEvent {
   std::optional<Certificate> certificate{};
 };
 
-// Null, or what is wrong with a W3C traceparent, to be put behind the text. Calls ignore such a
-// one.
+// Returns why the text is not a valid W3C traceparent, or null if it is. Calls ignore an invalid one.
 const char* WhyNoTraceparent(std::string_view text);
 
 // One call as a span of its caller's trace, to be exported with the program's own spans.
@@ -89,33 +69,34 @@ enum class Severity : std::uint8_t { kDebug, kInfo, kWarning };
 // For metrics and logs. Called on the loop; must not block or close the client. Any may be empty.
 // Their exceptions are logged to on_log, or to stderr if that is empty or throws.
 struct Observer {
-  std::function<void(const CallEvent&)> on_call{};
-  std::function<void(Severity, std::string_view text)> on_log{};
+  Callback<void(const CallEvent&)> on_call{};
+  Callback<void(Severity, std::string_view text)> on_log{};
   // Of calls whose traceparent says that they are sampled.
-  std::function<void(const CallSpan&)> on_span{};
+  Callback<void(const CallSpan&)> on_span{};
   // The client has found that the cluster was restored from a backup, and now reads the restored
   // data. Tokens, revisions and sessions from before are invalid.
-  std::function<void()> on_restore{};
+  Callback<void()> on_restore{};
 };
 
 // TLS.
 
-// Files in PEM, read again when they change.
+// Paths of PEM files, which the client reads again when they change.
 struct Tls {
-  // That the nodes' certificates are signed by. Empty: no TLS, and nothing else may be set here.
+  // The CA that signs the nodes' certificates. If it is empty, the client uses no TLS, and the
+  // other fields must be empty too.
   std::string authority{};
-  // What the client shows of itself; nodes may take who shows nothing.
+  // The client's own certificate and key. Nodes may accept clients without one.
   std::string certificate{};
   std::string key{};
-  // That nodes' certificates must bear, instead of the host that is dialled. "quorate://CLUSTER":
-  // those of all members of it.
+  // The name that a node's certificate must have, instead of the dialled host.
+  // "quorate://CLUSTER" accepts every member of that cluster.
   std::string name{};
-  // Also talks to nodes that do not speak TLS, while a cluster is being switched over. Whoever can
-  // change packets on their way may then read all.
+  // Also connects to nodes without TLS, while a cluster is being switched over. An attacker who can
+  // change packets can then read all traffic.
   bool or_plain = false;
 };
 
-// Who the client is, if its certificate does not say so. Nodes take secrets over TLS only.
+// The client's user, if its certificate names none. Nodes accept passwords only over TLS.
 struct SignIn {
   std::string user{};
   std::string secret{};  // at most 256 bytes
@@ -141,9 +122,9 @@ struct Options {
   // whichever node answers. Off: each read stands alone.
   bool session_guarantees = true;
   quorate::Observer observer{};
-  // Instead of cluster_id, for who has it only in some other form: whether a cluster's id is the
-  // one that is meant. Called on the loop; must not block. An exception counts as false.
-  std::function<bool(std::uint64_t cluster_id)> is_cluster{};
+  // An alternative to cluster_id: returns whether a node's cluster is the intended one. It is called
+  // on the loop, and must not block. An exception counts as false.
+  Callback<bool(std::uint64_t cluster_id)> is_cluster{};
   // For services that may start before their store: calls go on dialling until their deadline.
   // Else they end with kCannotConnect after about a tenth of a second, when every endpoint refuses.
   bool wait_for_nodes = false;
@@ -157,10 +138,6 @@ struct Options {
   // The client forwards the requests of unrelated callers, as a proxy does. Nodes then schedule each
   // write separately, so a write may overtake earlier ones that are still outstanding.
   bool gateway = false;
-  // Returns the host:port that replaces the address which this member advertises, or an empty
-  // string. A node's HTTP and etcd ports use it to reach the other members at their peer addresses.
-  // It is called on the client's thread, and must not block or throw.
-  std::function<std::string(std::uint64_t member)> member_address{};
   // After a restore from a backup, one read fails with kDiverged and later ones succeed. If this is
   // off, reads fail until Client::Forget().
   bool recover_after_restore = true;
@@ -169,9 +146,6 @@ struct Options {
   // A slow read that is not pinned also asks another node, and the first answer counts. Switch this
   // off to save traffic between zones. A read may then wait for a sick node until its deadline.
   bool race_reads = true;
-  // Reserved for a node's HTTP and etcd ports: while access control is off, the nodes deny the
-  // callers that have no certificate.
-  bool relies_on_access_control = false;
 
   // Reads the variables of the `quorate` command: QUORATE_ENDPOINTS, QUORATE_ROUTE, QUORATE_TLS_*,
   // QUORATE_USER, and QUORATE_SECRET_FILE or else QUORATE_SECRET. The endpoints default to ports
@@ -186,7 +160,7 @@ struct Options {
   Options& MaxPendingBytes(std::size_t value) { return max_pending_bytes = value, *this; }
   Options& SessionGuarantees(bool value) { return session_guarantees = value, *this; }
   Options& Observer(quorate::Observer value) { return observer = std::move(value), *this; }
-  Options& IsCluster(std::function<bool(std::uint64_t)> value) {
+  Options& IsCluster(Callback<bool(std::uint64_t)> value) {
     return is_cluster = std::move(value), *this;
   }
   Options& WaitForNodes(bool value = true) { return wait_for_nodes = value, *this; }
@@ -211,9 +185,9 @@ struct CallOptions {
   // The caller's name for the request in the nodes' logs; at most 64 bytes, the rest is cut.
   std::string request_id{};
   quorate::Cancellation cancellation{};
-  // Snapshot: of a node that has not caught up as well; else it refuses with kNotCaughtUp.
+  // TakeStorageSnapshot: accepts a node that has not caught up, instead of failing with kNotCaughtUp.
   bool behind_is_fine = false;
-  // ChangeMembers: even if there would be no leader until more of those who vote answer.
+  // ChangeMembers: makes the change even if the new voters have no quorum at present.
   bool force = false;
   // The caller's W3C trace context, in which the nodes' spans appear; a malformed one counts as
   // none. Empty: Options::traceparent.

@@ -6,16 +6,12 @@
 
 #include <concepts>
 #include <cstdint>
+#include <format>
 #include <iosfwd>
 #include <string>
 #include <string_view>
 #include <type_traits>
 #include <vector>
-#include <version>
-
-#if defined(__cpp_lib_format)
-#include <format>
-#endif
 
 namespace quorate {
 
@@ -53,7 +49,6 @@ std::ostream& operator<<(std::ostream& out, const internal::Printed& value);
 
 }  // namespace quorate
 
-#if defined(__cpp_lib_format)
 // It takes the format specifications of a string, such as a width.
 template <quorate::internal::Printable T, std::same_as<char> Char>
 // NOLINTNEXTLINE(bugprone-std-namespace-modification): T is one of our types
@@ -69,4 +64,3 @@ template <std::same_as<char> Char>
 struct std::formatter<quorate::StringArg, Char> : std::formatter<std::string_view, Char> {};
 template <std::same_as<char> Char>
 struct std::formatter<quorate::StringViewArg, Char> : std::formatter<std::string_view, Char> {};
-#endif

@@ -7,13 +7,14 @@
 #pragma once
 
 #include <cstdint>
-#include <functional>
 #include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
 #include <vector>
 
+#include "quorate/callback.h"
+#include "quorate/keys_arg.h"
 #include "quorate/level.h"
 #include "quorate/read.h"
 #include "quorate/result.h"
@@ -41,11 +42,10 @@ class SnapshotReader {
   // These block, and work like the Client's calls. They ignore the level in `o`, except for
   // Level::on_unmet. kInvalid: `o` has an SLA with a step that reads another state.
   Result<GetReply> Get(StringViewArg key, const ReadOptions& o = {}) const;
-  Result<MultiGetReply> MultiGet(const std::vector<std::string>& keys,
-                                 const ReadOptions& o = {}) const;
+  Result<MultiGetReply> MultiGet(KeysArg keys, const ReadOptions& o = {}) const;
   Result<ScanPage> Scan(const Range& range, const ScanOptions& o = {}) const;
   Result<ScanPage> ScanNext(Cursor cursor, const ScanOptions& o = {}) const;
-  Result<ScanSummary> ForEach(const Range& range, const std::function<bool(Item&)>& each,
+  Result<ScanSummary> ForEach(const Range& range, const Callback<bool(Item&)>& each,
                               const ScanOptions& o = {}) const;
   Result<ScanPage> ScanAll(const Range& range, const ScanOptions& o = {}) const;
 

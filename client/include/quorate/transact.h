@@ -18,13 +18,14 @@
 #include <chrono>
 #include <concepts>
 #include <cstdint>
-#include <functional>
 #include <string>
 #include <string_view>
 #include <type_traits>
 #include <utility>
 #include <vector>
 
+#include "quorate/callback.h"
+#include "quorate/keys_arg.h"
 #include "quorate/options.h"
 #include "quorate/read.h"
 #include "quorate/result.h"
@@ -72,7 +73,7 @@ class Txn {
   // A value that this transaction wrote has revision 0. Replies have no certificate.
   Result<GetReply> Get(StringViewArg key);
   // Returns the keys that exist, in the order asked. The limits are those of Client::MultiGet().
-  Result<std::vector<Item>> MultiGet(const std::vector<std::string>& keys);
+  Result<std::vector<Item>> MultiGet(const KeysArg& keys);
   // Returns the items in key order. A later insert into the range is a conflict.
   Result<std::vector<Item>> Scan(const Range& range, const TxnScanOptions& o = {});
 
@@ -105,7 +106,7 @@ class TransactFunction {
   void operator()(Txn& txn) const { function_(txn); }
 
  private:
-  std::function<void(Txn&)> function_;
+  Callback<void(Txn&)> function_;
 };
 
 struct TransactOptions {

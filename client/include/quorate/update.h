@@ -9,12 +9,12 @@
 #include <concepts>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
 #include <optional>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "quorate/callback.h"
 #include "quorate/options.h"
 #include "quorate/session.h"
 #include "quorate/token.h"
@@ -48,7 +48,7 @@ struct NewValue {
 
 // Receives the current value, or std::nullopt if the key is absent. It is called again after each
 // conflict, so it should have no side effects.
-using UpdateFunction = std::function<NewValue(const std::optional<std::string>& current)>;
+using UpdateFunction = Callback<NewValue(const std::optional<std::string>& current)>;
 
 struct UpdateOptions {
   std::chrono::milliseconds timeout{10'000};  // for all attempts together; 0: Options::timeout
