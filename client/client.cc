@@ -138,6 +138,8 @@ template void Submit(const std::shared_ptr<Core>&, ComposedOperationPtr<Transact
                      Handler<TransactReply>, const Cancellation&);
 template void Submit(const std::shared_ptr<Core>&, ComposedOperationPtr<LeaseKeeper>,
                      Handler<LeaseKeeper>, const Cancellation&);
+template void Submit(const std::shared_ptr<Core>&, ComposedOperationPtr<void>, Handler<void>,
+                     const Cancellation&);
 
 }  // namespace internal
 
@@ -178,18 +180,18 @@ bool HasHostName(const std::string& endpoints) {
 
 // A name leads to a lookup, which needs the pin. The destructor of a static client cannot set it,
 // because it runs inside dlclose().
-Options PinForHostNames(Options options) {
+void PinForHostNames(const Options& options) {
   const auto has_name = [](const auto& route) { return HasHostName(route.second); };
   if (std::ranges::any_of(options.endpoints, HasHostName) ||
       std::ranges::any_of(options.routes, has_name)) {
     CodePin::Set();
   }
-  return options;
 }
 
 }  // namespace
 
-AsyncCalls::AsyncCalls(std::shared_ptr<IoThread> thread, asio::io_context* loop, Options options)
+AsyncCalls::AsyncCalls(std::shared_ptr<IoThread> thread, asio::io_context* loop,
+                       MemberOptions options)
     : thread_(std::move(thread)),
       loop_(thread_ != nullptr ? &internal::DeclareSingleThreaded(thread_->loop) : loop),
       core_(internal::Core::Make(*loop_, std::move(options))),
@@ -197,18 +199,23 @@ AsyncCalls::AsyncCalls(std::shared_ptr<IoThread> thread, asio::io_context* loop,
 
 AsyncCalls::~AsyncCalls() = default;
 
-Client::Client(Options options)
-    : AsyncLeaseCalls(std::make_shared<IoThread>(), nullptr, PinForHostNames(std::move(options))) {
+Client::Client(Options options) : Client(nullptr, MemberOptions(std::move(options))) {}
+
+Client::Client(asio::io_context& loop, Options options)
+    : Client(&loop, MemberOptions(std::move(options))) {}
+
+Client::Client(asio::io_context* loop, const MemberOptions& options)
+    : AsyncLeaseCalls(loop == nullptr ? std::make_shared<IoThread>() : nullptr, loop, options) {
+  if (loop != nullptr) {
+    CodePin::Set();  // The loop keeps services and handlers after the client is destroyed.
+    return;
+  }
+  PinForHostNames(options);
   core_->owner()->Claim();
   thread_->thread = StartWithoutSignals([io = thread_, core = std::weak_ptr(core_)] {
     while (!RunUntilItThrows(io->loop, core)) {
     }
   });
-}
-
-Client::Client(asio::io_context& loop, Options options)
-    : AsyncLeaseCalls(nullptr, &loop, std::move(options)) {
-  CodePin::Set();  // The loop keeps services and handlers after the client is destroyed.
 }
 
 Client::~Client() {
@@ -260,10 +267,15 @@ void Client::BeginClose() {
   // The deleter runs even if the loop is destroyed without running this handler.
   auto discard = [owner = core_](internal::Core* core) { core->DiscardHandlers(); };
   std::unique_ptr<internal::Core, decltype(discard)> closing(core_.get(), std::move(discard));
-  core_->strand().Dispatch([core = std::move(closing), locks = locks_] {
+  // Both threads stop the tokens, so that they are stopped before any call ends with kClosed, and
+  // when this returns.
+  const std::shared_ptr<internal::StopSignal> handles = core_->loop_handle()->stop_signal();
+  core_->strand().Dispatch([core = std::move(closing), locks = locks_, handles] {
+    handles->StopAll();
     locks->Stop();
     core->Close();
   });
+  handles->StopAll();
 }
 
 // Blocking.
@@ -317,8 +329,8 @@ Result<GetReply> Client::Get(StringViewArg key, const ReadOptions& o) {
   return Wait<GetReply>(*loop_, core_, MakeGet(key, o));
 }
 
-Result<MultiGetReply> Client::MultiGet(const std::vector<std::string>& keys, const ReadOptions& o) {
-  return Wait<MultiGetReply>(*loop_, core_, MakeMultiGet(keys, o));
+Result<MultiGetReply> Client::MultiGet(KeysArg keys, const ReadOptions& o) {
+  return Wait<MultiGetReply>(*loop_, core_, MakeMultiGet(std::move(keys), o));
 }
 
 Result<ScanPage> Client::Scan(const Range& range, const ScanOptions& o) {
@@ -352,7 +364,7 @@ Result<LeaderInfo> Client::Leader(StringViewArg name, const ReadOptions& o) {
 }
 
 Result<LeaderInfo> Client::Observe(StringViewArg name,
-                                   const std::function<bool(const LeaderInfo&)>& each,
+                                   const Callback<bool(const LeaderInfo&)>& each,
                                    const WatchOptions& o) {
   return Wait(*loop_, core_, MakeObserveLeader(name, each, o));
 }
@@ -362,7 +374,7 @@ Result<UpdateReply> Client::Update(StringViewArg key, const UpdateFunction& func
   return Wait(*loop_, core_, MakeUpdate(key, function, o));
 }
 
-Result<ScanSummary> Client::ForEach(const Range& range, const std::function<bool(Item&)>& each,
+Result<ScanSummary> Client::ForEach(const Range& range, const Callback<bool(Item&)>& each,
                                     const ScanOptions& o) {
   return Wait(*loop_, core_, MakeForEach(range, each, o));
 }
@@ -375,7 +387,7 @@ Result<ChangePage> Client::NextChanges(const Range& range, const WatchOptions& o
   return Wait<ChangePage>(*loop_, core_, MakeNextChanges(range, o));
 }
 
-Result<Token> Client::Watch(const Range& range, const std::function<bool(ChangePage&)>& each,
+Result<Token> Client::Watch(const Range& range, const Callback<bool(ChangePage&)>& each,
                             const WatchOptions& o) {
   return Wait(*loop_, core_, MakeWatch(range, each, o));
 }

@@ -116,7 +116,9 @@ void AppendSessionRef(std::string& command, const SessionRef& session) {
   if (session.guard_key.empty()) {
     return AppendMessage(command, wire::Command::kSessionFieldNumber, BytesOf(fields), fields);
   }
-  const std::initializer_list<Field> guard = {{Wire::kGuardKeyFieldNumber, session.guard_key}};
+  const std::initializer_list<Field> guard = {
+      {Wire::kGuardKeyFieldNumber, session.guard_key},
+      {Wire::kGuardRevisionFieldNumber, Newer{session.guard_revision}}};
   AppendMessage(command, wire::Command::kSessionFieldNumber, BytesOf(fields) + BytesOf(guard),
                 fields);
   AppendFields(command, guard);

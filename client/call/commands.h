@@ -36,6 +36,7 @@ struct SessionRef {
   bool ordered = false;
   std::uint64_t incarnation = 0;
   std::string_view guard_key{};  // left out if it is empty
+  std::uint64_t guard_revision = 0;  // left out if it is 0
   bool reports_received = false;
 };
 

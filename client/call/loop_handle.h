@@ -13,6 +13,7 @@
 #include "client/call/call_list.h"
 #include "client/call/owning_process.h"
 #include "client/call/pending_releases.h"
+#include "client/call/stop_signal.h"
 #include "client/call/strand.h"
 #include "client/common/mutex.h"
 
@@ -61,12 +62,15 @@ class LoopHandle {
 
   // Abandon() adds a release, which the caller of TakeAbandoned() removes.
   PendingReleases& releases() { return releases_; }
+  // The signals of the client's handles follow this one.
+  const std::shared_ptr<StopSignal>& stop_signal() const { return stop_signal_; }
 
  private:
   Mutex mutex_;
   bool closed_ QUORATE_GUARDED_BY(mutex_) = false;
   const Strand strand_;
   PendingReleases releases_;
+  const std::shared_ptr<StopSignal> stop_signal_ = std::make_shared<StopSignal>();
   const std::weak_ptr<Target> target_;
   const std::shared_ptr<const OwningProcess> owner_;
   std::vector<std::shared_ptr<SessionState>> abandoned_ QUORATE_GUARDED_BY(mutex_);

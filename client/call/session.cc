@@ -39,12 +39,23 @@ std::uint64_t Session::id() const {
 bool Session::lost() const {
   if (state_ == nullptr) return of_lock_;
   // Not only the flag: the timer that sets it is late where the machine slept or the loop is busy.
-  return state_->lost || PastSafety(*state_) || IsInherited(*state_);
+  const SessionState& kept = state_->share != nullptr ? *state_->share->session : *state_;
+  return state_->lost || kept.lost || PastSafety(kept) || IsInherited(kept);
+}
+
+std::stop_token Session::stop_token() const {
+  if (state_ != nullptr && !IsInherited(*state_)) return state_->stop->token();
+  return lost() ? internal::StoppedToken() : std::stop_token();
+}
+
+void Session::RequestStop() const {
+  if (state_ != nullptr && !IsInherited(*state_)) state_->stop->Stop();
 }
 
 void Session::StopAndWait() {
   // The running callback may release this handle itself.
-  if (const auto gate = subscription_) gate->CloseAndWait(internal::WaitLimit::kNone);
+  const internal::CallbackGatePtr gate = subscription_ != nullptr ? state_->gate : nullptr;
+  if (gate != nullptr) gate->CloseAndWait(internal::WaitLimit::kNone);
   *this = {};
 }
 
@@ -55,15 +66,22 @@ const std::shared_ptr<internal::SessionState>& StateOf(const Session& session) {
 namespace internal {
 
 // The pointer has a count of its own: what the client itself holds is no handle.
-Session SessionState::Handle(std::shared_ptr<SessionState> state,
-                             std::shared_ptr<LoopHandle> loop) {
+Session SessionState::Handle(std::shared_ptr<SessionState> state, std::shared_ptr<LoopHandle> loop,
+                             std::shared_ptr<SessionState> shared) {
   SessionState* const session = state.get();
   session->loop = loop;
+  session->stop = (shared != nullptr ? shared->stop : loop->stop_signal())->MakeFollower();
+  auto unsubscribe = [gate = session->gate, stop = session->stop, loop](void* /*session*/) {
+    if (!loop->inherited()) stop->Stop();
+    if (gate != nullptr) gate->CloseAndWait(WaitLimit::kOneSecond);
+  };
   Session handle(std::shared_ptr<SessionState>(
-      session, [state = std::move(state), loop = std::move(loop)](SessionState*) mutable {
+      session, [state = std::move(state), loop = std::move(loop),
+                shared = std::move(shared)](SessionState*) mutable {
         loop->Abandon(std::move(state));
+        shared.reset();  // The deleter itself lives as long as any weak_ptr.
       }));
-  if (session->gate != nullptr) handle.subscription_ = MakeHandle(session->gate);
+  handle.subscription_ = std::shared_ptr<void>(session, std::move(unsubscribe));
   return handle;
 }
 
@@ -95,6 +113,7 @@ bool HasRoom(const SessionState& session) {
 }
 
 void Admit(SessionState& session, Call& call) {
+  if (call.write.seq != 0) return;  // it repeats a write whose outcome is unknown
   if (!session.options.ordered) {
     call.write.seq = session.first_open + session.open.size();
     session.open.push_back(true);
@@ -139,12 +158,14 @@ void LeaveSession(Call& call) {
 }
 
 SessionRef RefFor(const SessionState& session, const Call& call) {
+  const SessionState& lock = call.write.share != nullptr ? *call.write.share : session;
   return {.id = session.id,
           .seq = call.write.seq,
           .acked_below = session.options.ordered ? call.write.seq : session.first_open,
           .ordered = session.options.ordered,
           .incarnation = session.incarnation,
-          .guard_key = session.guarded ? std::string_view(session.guard_key) : std::string_view()};
+          .guard_key = lock.guarded ? std::string_view(lock.guard_key) : std::string_view(),
+          .guard_revision = lock.guarded && lock.share ? lock.share->fencing_token.load() : 0};
 }
 
 // Life.
@@ -179,8 +200,15 @@ void SessionKeeper::ScheduleReport(SessionState& session) {
 void SessionKeeper::Lost(SessionState& session) {
   session.lost = true;
   Forget(session);
+  boost::asio::post(timer_.get_executor(), [stop = session.stop] {
+    const CallbackScope scope;
+    stop->StopAll();
+  });
+  for (const auto& weak : session.shares) {
+    if (const auto share = weak.lock()) Lost(*share);
+  }
   if (!std::exchange(session.notify, false) || !session.options.on_lost) return;
-  std::function<void()> on_lost = session.options.on_lost;
+  Callback<void()> on_lost = session.options.on_lost;
   AddGate(on_lost, session.gate);
   // Not from here: whoever found out is in the middle of something.
   boost::asio::post(timer_.get_executor(), std::move(on_lost));
@@ -196,6 +224,9 @@ void SessionKeeper::Closed(SessionState& session) {
   session.ended = true;
   if (session.gate != nullptr) session.gate->Close();
   Abandoned(session);
+  for (const auto& weak : session.shares) {
+    if (const auto share = weak.lock()) Closed(*share);
+  }
 }
 
 void SessionKeeper::Reschedule(SessionState& session) {

@@ -9,12 +9,15 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
 #include "client/call/callback_gate.h"
 #include "client/call/commands.h"
 #include "client/call/received_results.h"
+#include "client/call/session_share.h"
+#include "client/call/stop_signal.h"
 #include "client/call/strand.h"
 #include "client/types/boot_clock.h"
 #include "quorate/session.h"
@@ -33,14 +36,15 @@ struct Call;
 using SessionSchedule = std::multimap<BootTime, std::shared_ptr<SessionState>>;
 
 // Belongs to its client's loop, but for what is atomic and what never changes.
-struct SessionState {
+struct SessionState : std::enable_shared_from_this<SessionState> {
   SessionState(const void* owner, std::uint64_t session, std::uint64_t history,
                SessionOptions session_options)
       : client(owner), id(session), incarnation(history), options(std::move(session_options)) {}
 
   // Once all copies of the handle are gone, the session is abandoned at `loop`. Calls of the
-  // session have copies too.
-  static Session Handle(std::shared_ptr<SessionState> state, std::shared_ptr<LoopHandle> loop);
+  // session have copies too. The handle of a share keeps `shared`, a handle of its session.
+  static Session Handle(std::shared_ptr<SessionState> state, std::shared_ptr<LoopHandle> loop,
+                        std::shared_ptr<SessionState> shared = nullptr);
   // Returns `any` for an operation to store. Its session stays open, but does not prolong on_lost.
   template <typename AnyOptions>
   static AnyOptions Unsubscribed(AnyOptions any) {
@@ -59,6 +63,12 @@ struct SessionState {
   std::atomic<BootClock::rep> safe_until{0};
 
   std::weak_ptr<LoopHandle> loop;  // set by Handle()
+  std::shared_ptr<StopSignal> stop;  // likewise
+
+  // Null unless this is a lock's share of another session. It is set before Handle().
+  std::unique_ptr<SessionShare> share;
+  // The shares of this session that have written, and whose handles exist.
+  std::set<std::weak_ptr<SessionState>, std::owner_less<>> shares;
 
   // See GuardWrites(). `guard_key` never changes once `guarded` is set.
   std::string guard_key;

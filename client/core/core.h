@@ -30,6 +30,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -64,14 +65,12 @@ class Core final : public std::enable_shared_from_this<Core>,
                    private ConnectionPool::Listener,
                    private Router::Completer {
  public:
-  static std::shared_ptr<Core> Make(boost::asio::io_context& loop, Options options);
-  Core(boost::asio::io_context& loop, Options options);  // only for Make()
+  static std::shared_ptr<Core> Make(boost::asio::io_context& loop, MemberOptions options);
+  Core(boost::asio::io_context& loop, MemberOptions options);  // only for Make()
   ~Core() override;
 
   // For BulkClient. Any thread may call this before the first Submit().
   void ExtendDeadlinesOnProgress() { router_.ExtendDeadlinesOnProgress(); }
-  // For MemberClient, under the same rule.
-  void SetTokenKey(const std::string& key) { pool_.SetTokenKey(key); }
   // The longest time that a call can take.
   std::chrono::milliseconds MaxTimeFor(const Call& call) const {
     return router_.HasExtendableDeadline(call) ? kMaxTimeout : TimeFor(call);
@@ -83,6 +82,7 @@ class Core final : public std::enable_shared_from_this<Core>,
   const std::shared_ptr<OwningProcess>& owner() const { return owner_; }  // for any thread
   bool inherited() const { return owner_->inherited(); }
   const std::shared_ptr<LoopHandle>& loop_handle() const { return loop_handle_; }
+  std::stop_token closed_token() const { return closed_source_.get_token(); }  // stops on the loop
   Seen& seen() { return consistency_.seen(); }
 
   // An inherited client has no loop, so it runs the handler on this thread.
@@ -164,11 +164,12 @@ class Core final : public std::enable_shared_from_this<Core>,
 
   const Strand strand_;
   const ClientCallbacks callbacks_;
-  const Options options_;
+  const MemberOptions options_;
   const std::shared_ptr<OwningProcess> owner_ = OwningProcess::Of(loop());
   std::shared_ptr<LoopHandle> loop_handle_;
   std::atomic<std::size_t> pending_bytes_{0};  // of all submitted calls that have not ended
   bool closed_ = false;
+  std::stop_source closed_source_;
   RequestIdGenerator request_ids_;
   Codec decoder_;
   const CallReporter reporter_;

@@ -32,6 +32,8 @@ class SessionManager {
   // writes.
   Validation<ErrorPtr> ValidateSession(const Call& call) const;
 
+  static void OnCallStarted(const Call& call);
+
   // Starts to keep alive the session that `call` has opened. When the last copy of the result is
   // destroyed, the session is reported to `loop_handle` as abandoned.
   Session OnOpened(Call& call, std::uint64_t id, std::uint64_t incarnation,
@@ -43,7 +45,7 @@ class SessionManager {
   // These three ignore calls that neither use nor open a session.
   void OnWriteSucceeded(const Call& call);
   void OnAttemptRefused(const Call& call, const Error& refusal);
-  void OnCallFailed(const Call& call, const Error& error);
+  void OnCallFailed(Call& call, const Error& error);
 
   // A write in a session's sequence has received a result of this size.
   void OnResult(const Call& call, std::size_t bytes);
@@ -61,10 +63,14 @@ class SessionManager {
 
  private:
   void CancelOpening(const Call& call);
+  // Hands the call's place in the sequence to a copy of the call. See session_share.h.
+  void RepeatUnknownWrite(Call& call);
   void OnGivenUp(const std::shared_ptr<SessionState>& session);
-  // Repeats the request until the cluster answers or the client is closed.
+  // Repeats the request until the cluster answers or the client is closed. The clean-up of a share
+  // is also repeated after a rejection, and ends when its session is lost.
   void SendClose(const std::shared_ptr<SessionState>& session,
                  std::chrono::milliseconds delay = {});
+  void OnCloseFailed(const std::shared_ptr<SessionState>& session, const Error& error);
   void SendKeepAlive(const std::shared_ptr<SessionState>& session);
   void AddReceived(const Call& call, std::size_t bytes);
   void ReportReceived(const std::shared_ptr<SessionState>& session);

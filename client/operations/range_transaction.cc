@@ -126,13 +126,17 @@ Validation<ErrorPtr> FillRangeTransaction(wire::RangeTransaction& out, const Ran
   return {};
 }
 
-void NoteAttachedKeys(const Session& session, const wire::RangeTransaction& transaction) {
+Validation<ErrorPtr> ValidateAttachedKeys(const Session& session,
+                                          const wire::RangeTransaction& transaction) {
+  Validation<ErrorPtr> valid;
   for (const auto* branch : {&transaction.then(), &transaction.otherwise()}) {
     for (const wire::RangeOperation& step : *branch) {
-      if (step.put().attach()) NoteAttachedKey(session, step.put().key());
-      if (step.has_transaction()) NoteAttachedKeys(session, step.transaction());
+      if (step.put().attach()) valid = ValidateAttachedKey(session, step.put().key());
+      if (step.has_transaction()) valid = ValidateAttachedKeys(session, step.transaction());
+      if (!valid) return valid;
     }
   }
+  return valid;
 }
 
 CallPtr NewEncodedTransaction(const Operation& operation, const wire::Command& command,
@@ -141,7 +145,7 @@ CallPtr NewEncodedTransaction(const Operation& operation, const wire::Command& c
   if (valid && bytes > wire::kMaxRangeTransactionBytes) {
     valid = TooLarge("a transaction", bytes, wire::kMaxRangeTransactionBytes);
   }
-  if (o.session) NoteAttachedKeys(o.session, command.range_transaction());
+  if (valid && o.session) valid = ValidateAttachedKeys(o.session, command.range_transaction());
   return NewCommandWrite(operation, o, std::move(valid), command);
 }
 

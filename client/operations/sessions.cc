@@ -27,6 +27,7 @@ std::string EncodeKeepSession(const internal::SessionState& session) {
 
 std::string EncodeCloseSession(const internal::SessionState& session) {
   using wire::CloseSession;
+  if (session.share != nullptr) return session.share->clean_up(*session.share);
   if (!session.opening_token.empty()) {
     return internal::EncodeCommand(
         wire::Command::kCloseSessionFieldNumber,
@@ -68,6 +69,8 @@ internal::CallPtr AsyncCalls::MakeCloseSession(const Session& session, const Cal
   call->write.session = StateOf(session);
   if (call->write.session) {
     call->request = internal::WriteRequest{.command = EncodeCloseSession(*call->write.session)};
+    // The holder's work must stop before another client can take over.
+    if (!IsInherited(*call->write.session)) call->write.session->stop->StopAll();
   } else {
     Reject(*call, internal::Invalid("there is no session to close"));
   }

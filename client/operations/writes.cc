@@ -20,7 +20,6 @@ using internal::ErrorPtr;
 using internal::Field;
 using internal::Invalid;
 using internal::Newer;
-using internal::NoteAttachedKey;
 using internal::Operation;
 using internal::ToMicroseconds;
 using internal::TooLarge;
@@ -45,12 +44,24 @@ std::uint64_t internal::ToMicroseconds(milliseconds time) {
   return static_cast<std::uint64_t>(time.count()) * 1000;
 }
 
-void internal::NoteAttachedKey(const Session& session, std::string_view key) {
+Validation<ErrorPtr> internal::ValidateAttachedKey(const Session& session, std::string_view key) {
   const auto& state = StateOf(session);
-  if (state && state->guarded && state->guard_key == key) state->rewrites_guard_key = true;
+  if (!state || !state->guarded || state->guard_key != key) return {};
+  if (state->share != nullptr) {
+    return Invalid("a lock in a shared session cannot change its own key: use another key");
+  }
+  state->rewrites_guard_key = true;
+  return {};
 }
 
 namespace {
+
+Validation<ErrorPtr> ValidatePut(std::string_view key, std::string_view value,
+                                 const WriteOptions& o) {
+  Validation<ErrorPtr> valid = ValidateKeyAndValue(key, value);
+  if (valid && o.attach) valid = internal::ValidateAttachedKey(o.session, key);
+  return valid;
+}
 
 std::string EncodeMessage(const Command& command) {
   std::string encoded;
@@ -123,7 +134,7 @@ template <typename Encode>
 CallPtr NewWrite(const Operation& operation, const WriteOptions& o, Validation<ErrorPtr> arguments,
                  const Encode& encode) {
   CallPtr call = internal::NewCall(operation, o);
-  call->write.session = StateOf(o.session);
+  UseSession(*call, StateOf(o.session));
   Require(*call, ValidateNotReleased(o.session));
   Require(*call, std::move(arguments));
   Require(*call, ValidateExpiry(o.ttl, o.lease));
@@ -160,8 +171,7 @@ CallPtr AsyncCalls::MakePut(std::string_view key, std::string_view value, const 
   static constexpr Operation kReadingPut{
       .name = "put", .may_attach = true, .has_previous = true, .has_found = true};
   const bool reads = o.return_previous || o.ttl != milliseconds(0) || o.lease != 0;
-  if (o.attach) NoteAttachedKey(o.session, key);
-  return NewWrite(reads ? kReadingPut : kPut, o, ValidateKeyAndValue(key, value), [&] {
+  return NewWrite(reads ? kReadingPut : kPut, o, ValidatePut(key, value, o), [&] {
     return EncodeCommand(Command::kPutFieldNumber,
                          {{wire::Put::kKeyFieldNumber, key},
                           {wire::Put::kValueFieldNumber, value},
@@ -246,12 +256,11 @@ Field Encode(const Expectation& expect) {
 
 CallPtr AsyncCalls::MakeCompareAndSet(std::string_view key, const Expectation& expect,
                                       std::string_view value, const WriteOptions& o) {
-  Validation<ErrorPtr> valid = ValidateKeyAndValue(key, value);
+  Validation<ErrorPtr> valid = ValidatePut(key, value, o);
   const auto* with_value = std::get_if<WithValue>(&expect);
   if (valid && with_value != nullptr && with_value->value.size() > wire::kMaxValueBytes) {
     valid = TooLarge("an expected value", with_value->value.size(), wire::kMaxValueBytes);
   }
-  if (o.attach) NoteAttachedKey(o.session, key);
   CallPtr call = NewWrite(kCompareAndSet, o, std::move(valid), [&] {
     return EncodeCommand(Command::kCompareAndSetFieldNumber,
                          {{wire::CompareAndSet::kKeyFieldNumber, key},
@@ -272,8 +281,7 @@ CallPtr AsyncCalls::MakeCompareAndSet(std::string_view key, const Expectation& e
 
 CallPtr internal::MakeReplaceKeepingTtl(std::string_view key, std::uint64_t revision,
                                         std::string_view value, const WriteOptions& o) {
-  if (o.attach) NoteAttachedKey(o.session, key);
-  return NewWrite(kCompareAndSet, o, ValidateKeyAndValue(key, value), [&] {
+  return NewWrite(kCompareAndSet, o, ValidatePut(key, value, o), [&] {
     return EncodeCommand(Command::kCompareAndSetFieldNumber,
                          {{wire::CompareAndSet::kKeyFieldNumber, key},
                           {wire::CompareAndSet::kValueFieldNumber, value},

@@ -18,8 +18,9 @@ namespace quorate::internal {
 Validation<ErrorPtr> ValidateExpiry(std::chrono::milliseconds ttl, std::uint64_t lease = 0);
 std::uint64_t ToMicroseconds(std::chrono::milliseconds time);
 
-// A holder that writes its own lock key again, with `attach`, keeps the lock.
-void NoteAttachedKey(const Session& session, std::string_view key);
+// A holder that writes its own lock key again, with `attach`, keeps the lock. In a shared session,
+// the key would outlive the lock, so that write is rejected.
+Validation<ErrorPtr> ValidateAttachedKey(const Session& session, std::string_view key);
 
 // A compare-and-set after which the key expires when it would have before. `o` must have no
 // TTL and no lease.

@@ -1,9 +1,9 @@
 // client/recipes: operations that consist of several calls in sequence.
 //
 // Reading order: composed_operation.h, whole_range.cc (ForEach, ScanAll), next_page.cc,
-// delete_all.cc, watch.cc, mirror.cc, update.cc, lock_keys.h, lock_queue.h, lock.cc,
-// lock_monitor.h, key_follower.h, election.cc, lease_keeper.cc, snapshot.h, key_ranges.h,
-// txn_attempt.h, transact.cc. blocking.h runs an operation on the calling thread, and
+// delete_all.cc, watch.cc, mirror.cc, update.cc, lock_keys.h, lock_queue.h, lock.cc, lock_shares.h,
+// lock_monitor.h, key_follower.h, election.cc, lease_keeper.cc, stop_wait.cc, snapshot.h,
+// key_ranges.h, txn_attempt.h, transact.cc. blocking.h runs an operation on the calling thread, and
 // operation_report.h shows one to observers as a single call.
 #pragma once
 
@@ -88,8 +88,8 @@ class ComposedOperation : public std::enable_shared_from_this<ComposedOperation<
   }
   // Skips `callback` and returns false if the client is closed. The step may then continue with
   // another call, which fails, but it must not report success.
-  template <typename Callback>
-  bool RunCallback(const Callback& callback) {
+  template <typename Function>
+  bool RunCallback(const Function& callback) {
     std::optional<CallbackGate::Entry> entry;
     if (gate_ != nullptr && !entry.emplace(*gate_)) return false;
     callback();

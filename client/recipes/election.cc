@@ -84,13 +84,17 @@ internal::ComposedOperationPtr<ElectedLeader> AsyncCalls::MakeCampaign(
                             .on_lost = o.on_lost,
                             .cancellation = o.cancellation,
                             .on_wait = o.on_wait,
-                            .node = o.node};
+                            .node = o.node,
+                            .session = o.session};
   return internal::Converted<ElectedLeader, Lock>(MakeAcquireLock(name, options), elect);
 }
 
 internal::ComposedOperationPtr<WriteReply> AsyncCalls::MakeProclaim(const ElectedLeader& leader,
                                                                     std::string_view value,
                                                                     const CallOptions& o) {
+  if (const auto& state = StateOf(leader.session()); state != nullptr && state->share != nullptr) {
+    state->share->has_proclaimed = true;
+  }
   const Compare held = leader.Held();
   Change put = internal::PutAttached(internal::ProclaimedValueKey(held.key), value);
   internal::CallPtr call =
@@ -122,7 +126,7 @@ internal::ComposedOperationPtr<LeaderInfo> AsyncCalls::MakeLeader(std::string_vi
 }
 
 internal::ComposedOperationPtr<LeaderInfo> AsyncCalls::MakeObserveLeader(
-    std::string_view name, std::function<bool(const LeaderInfo&)> each, const WatchOptions& o) {
+    std::string_view name, Callback<bool(const LeaderInfo&)> each, const WatchOptions& o) {
   const auto last = std::make_shared<std::optional<LeaderInfo>>();
   const auto on_items = [key = std::string(name), each = std::move(each),
                          last](const std::vector<Item>& items) {
@@ -156,7 +160,7 @@ Result<LeaderInfo> Election::Leader(const ReadOptions& o) const {
   return client_->Leader(name_, o);
 }
 
-Result<LeaderInfo> Election::Observe(const std::function<bool(const LeaderInfo&)>& each,
+Result<LeaderInfo> Election::Observe(const Callback<bool(const LeaderInfo&)>& each,
                                      const WatchOptions& o) const {
   return client_->Observe(name_, each, o);
 }

@@ -3,8 +3,10 @@
 #include <atomic>
 #include <chrono>
 #include <memory>
+#include <stop_token>
 #include <utility>
 
+#include "client/call/stop_signal.h"
 #include "client/common/situation.h"
 #include "client/core/core.h"
 #include "client/recipes/calls.h"
@@ -31,14 +33,18 @@ struct LeaseKeeper::State {
   void CloseAndWait(internal::WaitLimit limit) const {
     gate->Close();
     stop.Cancel();
+    if (!inherited()) ended->Stop();
     gate->Wait(limit);
   }
+
+  bool inherited() const { return owner != nullptr && owner->inherited(); }
 
   // The keeper gives up slightly before the lease can expire, because clocks differ in rate.
   void OnRenewed(milliseconds sent, milliseconds ttl) { safe_until = sent + ttl / 20 * 19; }
 
   const std::uint64_t id;
   std::shared_ptr<const internal::OwningProcess> owner;  // null if the client was already gone
+  std::shared_ptr<internal::StopSignal> ended = std::make_shared<internal::StopSignal>();
   const Cancellation stop = Cancellation::Make();
   const internal::CallbackGatePtr gate = std::make_shared<internal::CallbackGate>();
   std::atomic<milliseconds> safe_until{milliseconds(0)};  // as TimeSinceBoot()
@@ -50,8 +56,13 @@ std::uint64_t LeaseKeeper::id() const {
 
 bool LeaseKeeper::lost() const {
   if (state_ == nullptr) return false;
-  if (state_->owner != nullptr && state_->owner->inherited()) return true;
-  return TimeSinceBoot() >= state_->safe_until.load();
+  return state_->inherited() || TimeSinceBoot() >= state_->safe_until.load();
+}
+
+std::stop_token LeaseKeeper::stop_token() const {
+  if (state_ == nullptr) return {};
+  const bool renews = state_->owner != nullptr && !state_->inherited();
+  return renews ? state_->ended->token() : internal::StoppedToken();
 }
 
 void LeaseKeeper::Stop() const {
@@ -116,6 +127,7 @@ class RenewalLoop final : public ComposedOperation<WriteReply> {
     QUORATE_CLIENT_SITUATION_IF("client-lease-given-up", !IsPermanent(reply.error()));
     QUORATE_CLIENT_SITUATION_IF("client-lease-ended", IsPermanent(reply.error()));
     state->safe_until = milliseconds(0);
+    state->ended->Stop();
     if (options_.on_lost) RunCallback([&] { options_.on_lost(reply.error()); });
     Complete(WriteReply());
   }
@@ -146,6 +158,7 @@ class FirstRenewal final : public ComposedOperation<LeaseKeeper> {
     auto state = std::make_shared<LeaseKeeper::State>(id_);
     if (const std::shared_ptr<Core> core = core_.lock()) {
       state->owner = core->owner();
+      state->ended = core->loop_handle()->stop_signal()->MakeFollower();
       Submit<WriteReply>(core, std::make_shared<RenewalLoop>(state, options_, sent_, reply->ttl),
                          [](const Result<WriteReply>& /*ended*/) {});
     }

@@ -39,6 +39,11 @@ Error LockTakenError(const LockHolder& holder) {
                    holder.fencing_token);
 }
 
+Error SharedSessionEndedError() {
+  return MakeError(ErrorCode::kSessionExpired, ErrorClass::kFinal,
+                   "the session ended before the lock was acquired: open a new session");
+}
+
 bool IsPermanentLockError(const Error& error) {
   switch (error.code) {
     case ErrorCode::kSessionExpired:

@@ -8,6 +8,7 @@ namespace quorate::internal {
 
 // The wait has ended while `holder` had the lock, or while earlier waiters had the right to it.
 Error LockTakenError(const LockHolder& holder);
+Error SharedSessionEndedError();
 
 // Neither more waiting nor a new session would help.
 bool IsPermanentLockError(const Error& error);

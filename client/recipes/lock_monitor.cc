@@ -32,6 +32,10 @@ void LockMonitor::Add(const Session& session, std::string key, std::uint64_t fen
                     });
 }
 
+void LockMonitor::AddClientGate(Callback<void()>& callback) const {
+  if (const auto core = core_.lock()) AddGate(callback, core->callbacks().operations);
+}
+
 void LockMonitor::ExecuteInBackground(CallPtr transaction) const {
   const std::shared_ptr<Core> core = core_.lock();
   if (core == nullptr) return;

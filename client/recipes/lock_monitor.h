@@ -21,6 +21,8 @@ class LockMonitor : public std::enable_shared_from_this<LockMonitor> {
 
   // Follows the key until the session is lost or its last handle is gone.
   void Add(const Session& session, std::string key, std::uint64_t fencing_token);
+  // Makes the callback end when the client is closed, as that of an opened session does.
+  void AddClientGate(Callback<void()>& callback) const;
   // Executes a transaction whose result is not needed.
   void ExecuteInBackground(CallPtr transaction) const;
   // Cancels the timer, which would keep the loop running. Must be called on the loop.

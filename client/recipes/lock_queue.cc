@@ -165,4 +165,10 @@ Transaction LockQueue::Leave() const {
           .then = {Change::Put(last_key_, "").Ttl(kDepartureTtl)}};
 }
 
+Transaction LockQueue::Remove() const {
+  return {.when = {Compare::Value(last_key_, Relation::kEqual, ticket_)},
+          .then = {Change::Delete(own_key_), Change::Delete(last_key_)},
+          .otherwise = {Change::Delete(own_key_)}};
+}
+
 }  // namespace quorate::internal

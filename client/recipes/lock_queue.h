@@ -2,8 +2,9 @@
 //
 // The lock key alone provides mutual exclusion. The queue only decides who may try to create it:
 //
-// - A waiter's key is attached to its session. Its ticket is the ID of its first session, which is
-//   a log index, so the keys are in order of arrival.
+// - A waiter's key is attached to its session. Its ticket is the ID of its first session, or in a
+//   shared session the index of its first attempt. Both are log indexes, so the tickets are unique
+//   and in order of arrival.
 // - A key that is not attached, such as an imported copy, belongs to no waiter. Newcomers join
 //   the queue because of it, and then ignore it.
 // - A waiter watches only its two neighbours. The first waiter also watches the lock key.
@@ -70,6 +71,8 @@ class LockQueue {
   // If this is true, Leave() should be executed before the session is closed.
   bool MayBeLastOfSeveral() const { return !is_first() && successor_.empty(); }
   Transaction Leave() const;
+  // Deletes the waiter's keys, for a session that stays open.
+  Transaction Remove() const;
 
  private:
   void SetFound(const Item& item);

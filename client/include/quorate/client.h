@@ -7,7 +7,7 @@
 //   if (got && got->found) std::cout << got->value << " at index " << got->revision << '\n';
 //
 // The other headers: level.h (how fresh a read must be), token.h (what a client has seen),
-// options.h, read.h and write.h (what calls take and answer), certificate.h, session.h (exactly
+// options.h, cancellation.h, read.h and write.h (what calls take and answer), certificate.h, session.h (exactly
 // once), lock.h, election.h, update.h, watch.h, history.h and snapshot.h (reading the past),
 // range_transaction.h, transact.h (serializable transactions), lease.h,
 // explanation.h (why a read was answered so), status.h (nodes, snapshots),
@@ -42,15 +42,11 @@
 // - No call throws, but for the one misuse named below, and exceptions from its own callbacks.
 #pragma once
 
-#if __cplusplus <= 201703L
-#error "Quorate's client library needs C++20: compile with -std=c++20"
-#endif
-
 #include <boost/asio/io_context.hpp>
 #include <boost/version.hpp>
 #include <chrono>
 #include <cstdint>
-#include <functional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -62,8 +58,10 @@
 #include "quorate/async_history_calls.h"
 #include "quorate/async_lease_calls.h"
 #include "quorate/boost_version.h"
+#include "quorate/callback.h"
 #include "quorate/election.h"
 #include "quorate/history.h"
+#include "quorate/keys_arg.h"
 #include "quorate/lease.h"
 #include "quorate/level.h"
 #include "quorate/lock.h"
@@ -111,7 +109,8 @@ class Client : public AsyncLeaseCalls {
 
   // Completes every outstanding call now with kClosed (kUnknown for writes that may have been
   // sent). Later calls fail with kClosed, too. Open sessions are left to expire. A pending release
-  // of a lock, session or lease continues in the background for up to 2 s.
+  // of a lock, session or lease continues in the background for up to 2 s. The stop tokens of all
+  // handles are stopped when it returns.
   // Outside callbacks, it waits up to a second for a running callback of a handle or a call.
   void Close();
   // Like Close(), but also ends the callbacks in Options, and the wait has no limit.
@@ -177,13 +176,16 @@ class Client : public AsyncLeaseCalls {
   // One page of the leases whose ids follow `after`.
   Result<LeasePage> ListLeases(std::uint64_t after = 0, const ReadOptions& o = {});
 
-  // Kept alive until it is closed or lost, or its last handle or the client is gone.
+  // Opens a session, which is kept alive until it is closed or lost, or until its last handle or the
+  // client is gone. kInvalid: the TTL is out of range. kTooMany: there are too many sessions.
   [[nodiscard]] Result<Session> OpenSession(const SessionOptions& options = {},
                                             const CallOptions& o = {});
-  // Ends it, and deletes the keys attached to it.
+  // Ends the session, which deletes its keys and releases its locks. For the session() of a lock, it
+  // releases only that lock. kSessionExpired: the session or the lock had already ended.
   Result<WriteReply> CloseSession(const Session& session, const CallOptions& o = {});
-  // kCompareFailed: somebody else held it for as long as LockOptions::wait. It may be free later.
-  // The detail names the holder, and `have` is its fencing token.
+  // Waits in the lock's queue, and acquires it. kCompareFailed: it was still taken after
+  // LockOptions::wait. The detail then names the holder, and `have` is its fencing token. After any
+  // error, the client removes the keys that the attempt may have written.
   [[nodiscard]] Result<Lock> AcquireLock(StringViewArg key, const LockOptions& o = {});
 
   // Waits until this candidate leads the election `name`, and publishes `value`. The errors are
@@ -200,14 +202,20 @@ class Client : public AsyncLeaseCalls {
   // Returns the last state. Continues through node failures, compaction and restores, but may then
   // skip leaders. WatchOptions::from and `previous` are ignored.
   Result<LeaderInfo> Observe(StringViewArg name,
-                             const std::function<bool(const LeaderInfo&)>& each,
+                             const Callback<bool(const LeaderInfo&)>& each,
                              const WatchOptions& o = {});
+  // Completes when `stop` is stopped, for example because a lock was lost. Any std::stop_token will
+  // do. kClosed: the client was closed first. kCancelled: Asio's cancellation has ended the wait.
+  template <typename CompletionToken>
+  auto AsyncWaitForStop(std::stop_token stop, CompletionToken&& token) {
+    return Initiate<void>(MakeStopWait(std::move(stop)), std::forward<CompletionToken>(token));
+  }
 
   Result<GetReply> Get(StringViewArg key, const ReadOptions& o = {});
-  // All at one index. At most 1,000 keys, together of at most 63 KiB; keys and values of the answer
-  // at most 1 MiB. Without keys, no node is asked, and the reply has the position that the client
-  // has seen or the level names.
-  Result<MultiGetReply> MultiGet(const std::vector<std::string>& keys, const ReadOptions& o = {});
+  // Reads all the keys at one index. kInvalid: there are more than 1,000 keys. kTooLarge: they
+  // exceed 63 KiB, or the reply exceeds 1 MiB. Without keys, no node is asked, and the reply has the
+  // position that the client has seen or the level names.
+  Result<MultiGetReply> MultiGet(KeysArg keys, const ReadOptions& o = {});
   Result<ScanPage> Scan(const Range& range, const ScanOptions& o = {});
   // The page after the one that gave `cursor`. kCursorExpired if the cursor is too old or its
   // connection broke.
@@ -216,7 +224,7 @@ class Client : public AsyncLeaseCalls {
   // item, and ends the scan with false. All items are from the state of the first page. If the
   // cursor is lost, the scan continues on any node, provided that the rest of the range has history
   // or is known to be unchanged. Otherwise it fails with kCursorExpired, or kDiverged after a restore.
-  Result<ScanSummary> ForEach(const Range& range, const std::function<bool(Item&)>& each,
+  Result<ScanSummary> ForEach(const Range& range, const Callback<bool(Item&)>& each,
                               const ScanOptions& o = {});
   // The whole range as one page, all at one index and all in memory. Where ForEach() would fail
   // with kCursorExpired, it starts again, at most twice.
@@ -245,7 +253,7 @@ class Client : public AsyncLeaseCalls {
   // Page after page, in the order of the log, until `each` returns false. Goes on through failures
   // of nodes and of the cluster; an error, such as kCompacted, means that changes are missing.
   // kDenied: the password was rejected, or the permission is missing.
-  Result<Token> Watch(const Range& range, const std::function<bool(ChangePage&)>& each,
+  Result<Token> Watch(const Range& range, const Callback<bool(ChangePage&)>& each,
                       const WatchOptions& o = {});
   // A copy of the range in this process that follows all changes. Does not wait.
   [[nodiscard]] quorate::Mirror Mirror(const Range& range, const MirrorOptions& o = {});
@@ -323,9 +331,13 @@ class Client : public AsyncLeaseCalls {
   void Forget();
 
  protected:
+  // For MemberClient. Without a `loop`, the client owns a thread.
+  Client(boost::asio::io_context* loop, const MemberOptions& options);
+
   internal::ComposedOperationPtr<Token> MakeMirrorWait(const quorate::Mirror& mirror,
                                                        const Token& position,
                                                        std::chrono::milliseconds time) const;
+  internal::ComposedOperationPtr<void> MakeStopWait(std::stop_token stop) const;
 
  private:
   friend class internal::ToolCalls;

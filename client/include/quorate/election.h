@@ -12,11 +12,12 @@
 #include <chrono>
 #include <cstddef>
 #include <cstdint>
-#include <functional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "quorate/callback.h"
 #include "quorate/lock.h"
 #include "quorate/options.h"
 #include "quorate/result.h"
@@ -38,21 +39,23 @@ using LeaderInfo = LockHolder;
 struct ElectionOptions {
   std::chrono::milliseconds wait = kWaitForever;
   std::chrono::milliseconds ttl = kDefaultLockTtl;
-  std::function<void()> on_lost{};
+  Callback<void()> on_lost{};
   quorate::Cancellation cancellation{};
-  std::function<void(const LeaderInfo&)> on_wait{};
+  Callback<void(const LeaderInfo&)> on_wait{};
   std::uint64_t node = 0;
+  quorate::Session session{};
 
   ElectionOptions& Wait(std::chrono::milliseconds value) { return wait = value, *this; }
   ElectionOptions& Ttl(std::chrono::milliseconds value) { return ttl = value, *this; }
-  ElectionOptions& OnLost(std::function<void()> value) { return on_lost = std::move(value), *this; }
+  ElectionOptions& OnLost(Callback<void()> value) { return on_lost = std::move(value), *this; }
   ElectionOptions& Cancellation(const quorate::Cancellation& value) {
     return cancellation = value, *this;
   }
-  ElectionOptions& OnWait(std::function<void(const LeaderInfo&)> value) {
+  ElectionOptions& OnWait(Callback<void(const LeaderInfo&)> value) {
     return on_wait = std::move(value), *this;
   }
   ElectionOptions& Node(std::uint64_t value) { return node = value, *this; }
+  ElectionOptions& Session(const quorate::Session& value) { return session = value, *this; }
 };
 
 // The result of a successful campaign. Destroying it resigns. The methods are as in Lock.
@@ -63,6 +66,7 @@ class ElectedLeader {
 
   explicit operator bool() const { return bool(lock_); }
   bool lost() const { return lock_.lost(); }
+  std::stop_token stop_token() const { return lock_.stop_token(); }
   // Increases with each leader, and stays the same when the leader proclaims a new value.
   std::uint64_t fencing_token() const { return lock_.fencing_token(); }
   Compare Held() const { return lock_.Held(); }
@@ -89,7 +93,7 @@ class Election {
                               const CallOptions& o = {}) const;
   Result<WriteReply> Resign(const ElectedLeader& leader, const CallOptions& o = {}) const;
   Result<LeaderInfo> Leader(const ReadOptions& o = {}) const;
-  Result<LeaderInfo> Observe(const std::function<bool(const LeaderInfo&)>& each,
+  Result<LeaderInfo> Observe(const Callback<bool(const LeaderInfo&)>& each,
                              const WatchOptions& o = {}) const;
 
  private:

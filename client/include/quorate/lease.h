@@ -9,12 +9,13 @@
 
 #include <chrono>
 #include <cstdint>
-#include <functional>
 #include <memory>
+#include <stop_token>
 #include <string>
 #include <utility>
 #include <vector>
 
+#include "quorate/callback.h"
 #include "quorate/read.h"
 #include "quorate/write.h"
 
@@ -51,10 +52,10 @@ struct LeasePage : ReadReply {
 struct LeaseKeeperOptions {
   // Called on the client's loop, at most once, when the lease has ended or could not be renewed for
   // a whole TTL. It is not called after Stop(), or because the client was closed.
-  std::function<void(const Error& reason)> on_lost{};
+  Callback<void(const Error& reason)> on_lost{};
   std::chrono::milliseconds timeout{0};  // of the first keep-alive; 0: Options::timeout
 
-  LeaseKeeperOptions& OnLost(std::function<void(const Error&)> value) {
+  LeaseKeeperOptions& OnLost(Callback<void(const Error&)> value) {
     return on_lost = std::move(value), *this;
   }
   LeaseKeeperOptions& Timeout(std::chrono::milliseconds value) { return timeout = value, *this; }
@@ -72,6 +73,10 @@ class LeaseKeeper {
   std::uint64_t id() const;
   // True if the lease has ended or may have expired.
   bool lost() const;
+  // The token is stopped when the lease is lost, no later than on_lost, and when the renewals end
+  // for any other reason. Session::stop_token() describes its use.
+  std::stop_token stop_token() const;
+  // Ends the renewals for all copies.
   void Stop() const;
   // Like Stop(), but the wait has no limit.
   void StopAndWait() const;

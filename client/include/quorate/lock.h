@@ -15,11 +15,12 @@
 
 #include <chrono>
 #include <cstdint>
-#include <functional>
+#include <stop_token>
 #include <string>
 #include <string_view>
 #include <utility>
 
+#include "quorate/callback.h"
 #include "quorate/options.h"
 #include "quorate/session.h"
 #include "quorate/string_arg.h"
@@ -45,32 +46,40 @@ struct LockHolder {
 
 struct LockOptions {
   std::chrono::milliseconds wait{10'000};  // for another holder to release it; 0: do not wait
-  // The holder loses the lock after this time without a keep-alive. 1 s to 1 h.
+  // The holder loses the lock after this time without a keep-alive. 1 s to 1 h. It is ignored if
+  // `session` is set.
   std::chrono::milliseconds ttl = kDefaultLockTtl;
   std::string holder{};  // stored as the key's value, for diagnosis
   // As in SessionOptions. Also called when another client deletes or overwrites the lock's key.
-  std::function<void()> on_lost{};
+  Callback<void()> on_lost{};
   quorate::Cancellation cancellation{};  // cancels the attempt to acquire the lock
   // Called when the wait begins, and again when the waiter sees another holder. It runs on the
   // calling thread for AcquireLock(), and on the client's loop for AsyncAcquireLock().
-  std::function<void(const LockHolder&)> on_wait{};
+  Callback<void(const LockHolder&)> on_wait{};
   std::uint64_t node = 0;  // as in WriteOptions, for the write that acquires the lock
+  // The lock uses this session instead of opening its own, so it ends together with the session's
+  // other keys and locks. Releasing or losing the lock leaves those as they are. The lock keeps the
+  // session open. kInvalid: the session is ordered, or is that of a lock. kSessionExpired: it ended
+  // before the lock was acquired.
+  quorate::Session session{};
 
   LockOptions& Wait(std::chrono::milliseconds value) { return wait = value, *this; }
   LockOptions& Ttl(std::chrono::milliseconds value) { return ttl = value, *this; }
   LockOptions& Holder(StringViewArg value) { return holder = value, *this; }
-  LockOptions& OnLost(std::function<void()> value) { return on_lost = std::move(value), *this; }
+  LockOptions& OnLost(Callback<void()> value) { return on_lost = std::move(value), *this; }
   LockOptions& Cancellation(const quorate::Cancellation& value) {
     return cancellation = value, *this;
   }
-  LockOptions& OnWait(std::function<void(const LockHolder&)> value) {
+  LockOptions& OnWait(Callback<void(const LockHolder&)> value) {
     return on_wait = std::move(value), *this;
   }
   LockOptions& Node(std::uint64_t value) { return node = value, *this; }
+  LockOptions& Session(const quorate::Session& value) { return session = value, *this; }
 };
 
 // The const methods are thread-safe. Release() and the destructor do not wait for the cluster, but
-// CloseSession(lock.session()) does. The lock expires at the latest `ttl` after the client is gone.
+// CloseSession(lock.session()) does, and leaves a session from LockOptions open. The lock expires
+// at the latest one TTL after the client is gone.
 //
 // No on_lost begins after the release. Outside callbacks, Release() and the destructor wait up to a
 // second for one that is running.
@@ -78,27 +87,41 @@ class Lock {
  public:
   Lock() = default;  // holds no lock
   Lock(Lock&& other) noexcept = default;
-  Lock& operator=(Lock&& other) noexcept = default;
+  Lock& operator=(Lock&& other) noexcept {
+    Lock previous(std::move(other));
+    std::swap(key_, previous.key_);
+    std::swap(session_, previous.session_);
+    std::swap(fencing_token_, previous.fencing_token_);
+    return *this;
+  }
   Lock(const Lock&) = delete;
   Lock& operator=(const Lock&) = delete;
-  ~Lock() = default;  // the last handle closes the session, which deletes the key
+  ~Lock() { Release(); }
 
   // True if the lock was acquired and has not been released or moved from.
   explicit operator bool() const { return bool(session_); }
   // True if another client may hold the lock by now, and whenever this handle holds no lock.
   bool lost() const { return session_.lost(); }
+  // The token is stopped when the lock is lost, no later than on_lost, and when it is released or
+  // the client is closed. It ends the holder's work promptly, but does not replace fencing: a
+  // paused holder sees it too late. Session::stop_token() describes its use.
+  std::stop_token stop_token() const { return session_.stop_token(); }
   // Increases with each holder. A resource should reject a token below the largest it has seen.
   std::uint64_t fencing_token() const { return fencing_token_; }
   // A transaction's condition that is true while this holder has the lock.
   Compare Held() const { return Compare::Revision(key_, Relation::kEqual, fencing_token_); }
-  // Writes in this session are executed once, and only while the lock is held. A copy of the
-  // session keeps the lock held. Without a lock, the session converts to false and its writes fail.
+  // Writes through this handle are executed once, and only while this acquisition holds the lock.
+  // Otherwise they fail with kSessionExpired, because of kLockLost. A copy of the handle keeps the
+  // lock held. Without a lock, the handle converts to false and its writes fail. Keys that are
+  // attached through it belong to LockOptions::session, if that was set.
   const Session& session() const { return session_; }
-  void Release() { session_ = Session(Session::OfLock()); }
+  // Stops the token, and then releases the lock in the background.
+  void Release() { std::exchange(session_, Session(Session::OfLock())).RequestStop(); }
   // Like Release(), but waits for a running on_lost without a limit.
   void StopAndWait() {
-    session_.StopAndWait();
-    Release();
+    Session released = std::exchange(session_, Session(Session::OfLock()));
+    released.RequestStop();
+    released.StopAndWait();
   }
 
  private:
