@@ -2,6 +2,7 @@
 
 #include <chrono>
 #include <cstdio>
+#include <format>
 #include <string>
 #include <utility>
 
@@ -17,7 +18,8 @@ std::string DescribeCallbackFailure(std::string_view callback) {
 }
 
 void PrintWarning(std::string_view text) {
-  std::fprintf(stderr, "quorate client: %.*s\n", static_cast<int>(text.size()), text.data());
+  // std::print would throw if the write failed, and std::cerr would flush the program's std::cout.
+  std::fputs(std::format("quorate client: {}\n", text).c_str(), stderr);
 }
 
 }  // namespace

@@ -1,11 +1,10 @@
 // Hexadecimal numbers with a fixed number of digits.
 #pragma once
 
-#include <array>
 #include <charconv>
 #include <cstddef>
 #include <cstdint>
-#include <cstdio>
+#include <format>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -14,17 +13,12 @@ namespace quorate {
 
 // Returns lower-case digits, padded with zeros to `width`.
 inline std::string FormatHex(std::uint64_t number, std::size_t width) {
-  std::array<char, 2 * sizeof(number)> digits{};
-  char* const end = std::to_chars(digits.data(), digits.data() + digits.size(), number, 16).ptr;
-  const auto size = static_cast<std::size_t>(end - digits.data());
-  return std::string(width > size ? width - size : 0, '0').append(digits.data(), size);
+  return std::format("{:0{}x}", number, width);
 }
 
 // Returns %HH, as in a URL.
 inline std::string PercentEscape(unsigned char byte) {
-  std::array<char, sizeof("%HH")> text{};
-  std::snprintf(text.data(), text.size(), "%%%02X", byte);
-  return text.data();
+  return std::format("%{:02X}", byte);
 }
 
 // Parses the start of `text`, which must have two digits for each byte of the type.

@@ -1,8 +1,7 @@
 #include "client/proto/trace_context.h"
 
 #include <charconv>
-#include <cinttypes>
-#include <cstdio>
+#include <format>
 
 namespace quorate::wire {
 namespace {
@@ -56,10 +55,8 @@ const char* ParseTraceparent(std::string_view text, TraceContext& out) {
 }
 
 std::string FormatTraceparent(const TraceContext& context) {
-  std::string text(kPattern.size(), '\0');
-  std::snprintf(text.data(), text.size() + 1, "00-%016" PRIx64 "%016" PRIx64 "-%016" PRIx64 "-%02x",
-                context.trace_high, context.trace_low, context.span, context.flags);
-  return text;
+  return std::format("00-{:016x}{:016x}-{:016x}-{:02x}", context.trace_high, context.trace_low,
+                     context.span, context.flags);
 }
 
 std::string FormatTraceId(const TraceContext& context) {
@@ -67,9 +64,7 @@ std::string FormatTraceId(const TraceContext& context) {
 }
 
 std::string FormatSpanId(std::uint64_t span) {
-  std::string text(kWordDigits, '\0');
-  std::snprintf(text.data(), text.size() + 1, "%016" PRIx64, span);
-  return text;
+  return std::format("{:016x}", span);
 }
 
 }  // namespace quorate::wire

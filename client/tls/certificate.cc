@@ -6,7 +6,9 @@
 
 #include <algorithm>
 #include <charconv>
+#include <chrono>
 #include <ctime>
+#include <format>
 #include <memory>
 #include <utility>
 
@@ -252,11 +254,9 @@ std::string DescribeVerifyError(const X509* certificate, int verify_error) {
 }
 
 std::string FormatDate(Date at) {
-  const std::time_t seconds = at.time_since_epoch().count();
-  std::tm parts{};
-  ::gmtime_r(&seconds, &parts);
-  char text[40];
-  return {text, std::strftime(text, sizeof text, "%Y-%m-%d %H:%M UTC", &parts)};
+  // %Y would pad a year before 1000 with zeros.
+  const std::chrono::year_month_day day(std::chrono::floor<std::chrono::days>(at));
+  return std::format("{}-{:%m-%d %H:%M} UTC", static_cast<int>(day.year()), at);
 }
 
 }  // namespace quorate::tls

@@ -2,6 +2,7 @@
 #include <gtest/gtest.h>
 
 #include <cstdint>
+#include <iostream>
 #include <optional>
 #include <string>
 
@@ -81,7 +82,7 @@ TEST_P(Mistakes, AreCaught) {
   constexpr std::uint64_t kEnough = 10'000;
   for (std::uint64_t seed = GetParam().first; seed < GetParam().first + kEnough; ++seed) {
     if (const auto broken = RunSeed(seed, GetParam().control, totals)) {
-      std::printf("seed %llu: %s\n", static_cast<unsigned long long>(seed), broken->c_str());
+      std::println(std::cout, "seed {}: {}", seed, *broken);
       return;
     }
   }

@@ -14,6 +14,8 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <format>
+#include <iostream>
 
 namespace {
 
@@ -57,7 +59,8 @@ void WriteCpuTime(const char* path) {
     std::perror(path);
     return;
   }
-  std::fprintf(file, "%.3f\n", Seconds(usage.ru_utime) + Seconds(usage.ru_stime));
+  const double seconds = Seconds(usage.ru_utime) + Seconds(usage.ru_stime);
+  std::fputs(std::format("{:.3f}\n", seconds).c_str(), file);
   std::fclose(file);
 }
 
@@ -73,7 +76,7 @@ int EndLike(int status) {
 
 int main(int argc, char** argv) {
   if (argc < 3) {
-    std::fputs("usage: cpu-time FILE COMMAND...\n", stderr);
+    std::println(std::cerr, "usage: cpu-time FILE COMMAND...");
     return EX_USAGE;
   }
   const char* const path = argv[1];
@@ -83,7 +86,7 @@ int main(int argc, char** argv) {
   ::prctl(PR_SET_PDEATHSIG, SIGKILL);  // The command's parent then still ends when ctest does.
   pid_t command = 0;
   if (const int error = ::posix_spawnp(&command, words[0], nullptr, nullptr, words, environ)) {
-    std::fprintf(stderr, "cpu-time: cannot run %s: %s\n", words[0], std::strerror(error));
+    std::println(std::cerr, "cpu-time: cannot run {}: {}", words[0], std::strerror(error));
     return kCannotRun;
   }
   const int status = ReapUntil(command);

@@ -1,6 +1,6 @@
 // Makes a stopped node's database differ from the others, with valid checksums, for tests of
 // `quorate verify`.
-#include <cstdio>
+#include <iostream>
 #include <string>
 #include <vector>
 
@@ -31,13 +31,13 @@ rocksdb::Status Tamper(const storage::Engine& engine, const std::vector<std::str
 
 int main(int argc, char** argv) {
   if (argc < 4) {
-    std::fputs("usage: tamper-database DIRECTORY (put KEY VALUE | delete KEY | delete-row ROW)\n",
-               stderr);
+    std::println(std::cerr,
+                 "usage: tamper-database DIRECTORY (put KEY VALUE | delete KEY | delete-row ROW)");
     return 2;
   }
   const auto engine = storage::OpenEngine(argv[1], {});
   const rocksdb::Status status = engine ? Tamper(**engine, {argv + 2, argv + argc})
                                         : rocksdb::Status::IOError(engine.error().message);
-  if (!status.ok()) std::fprintf(stderr, "tamper-database: %s\n", status.ToString().c_str());
+  if (!status.ok()) std::println(std::cerr, "tamper-database: {}", status.ToString());
   return status.ok() ? 0 : 1;
 }

@@ -1,5 +1,6 @@
 // quorate certs: creates, revokes and prints the TLS certificates of a cluster.
 #include <cstdio>
+#include <iostream>
 #include <memory>
 #include <string>
 #include <vector>
@@ -27,10 +28,11 @@ ExitCode Revoke(const CertsArguments& arguments) {
   const auto authority = CertificateAuthority::Load(arguments.directory);
   const std::string error = authority ? authority->Revoke(arguments.revoked) : authority.error();
   if (!error.empty()) return PrintError(error), kExitOther;
-  std::printf(
-      "%s/authority.crt now includes the revocation list: copy it to all nodes and Quorate "
-      "clients. Other programs use authority.pem\n",
-      arguments.directory.c_str());
+  std::println(
+      std::cout,
+      "{}/authority.crt now includes the revocation list: copy it to all nodes and Quorate "
+      "clients. Other programs use authority.pem",
+      arguments.directory);
   const AuthorityLock lock(arguments.directory);
   const std::string export_error = authority->ExportCertificates();
   if (!export_error.empty()) return PrintError(export_error), kExitOther;
@@ -62,21 +64,21 @@ Json AsJson(const tls::RevocationList& list) {
 void Print(const tls::Certificate& certificate) {
   std::string hosts;
   for (const std::string& host : certificate.hosts) hosts += " " + host;
+  hosts = hosts.substr(0, hosts.find('\0'));  // A malformed name may contain a zero byte.
   const auto left = std::chrono::duration_cast<Days>(certificate.not_after - tls::Now());
-  std::printf(
-      "%s%s%s\n  signed by  %s\n  serial     %s\n  valid      %s to %s (%d days left)\n",
-      certificate.identity ? certificate.identity->ToString().c_str() : certificate.subject.c_str(),
-      certificate.is_ca ? " (CA)" : "", hosts.empty() ? "" : ("\n  hosts     " + hosts).c_str(),
-      certificate.issuer.c_str(), certificate.serial.c_str(),
-      tls::FormatDate(certificate.not_before).c_str(),
-      tls::FormatDate(certificate.not_after).c_str(), left.count());
+  std::println(std::cout,
+               "{}{}{}\n  signed by  {}\n  serial     {}\n  valid      {} to {} ({} days left)",
+               certificate.identity ? certificate.identity->ToString() : certificate.subject,
+               certificate.is_ca ? " (CA)" : "", hosts.empty() ? "" : "\n  hosts     " + hosts,
+               certificate.issuer, certificate.serial, tls::FormatDate(certificate.not_before),
+               tls::FormatDate(certificate.not_after), left.count());
 }
 
 void Print(const tls::RevocationList& list) {
-  std::printf("revoked by %s\n", list.issuer.c_str());
+  std::println(std::cout, "revoked by {}", list.issuer);
   for (const auto& entry : list.entries) {
-    std::printf("  serial     %s, since %s\n", entry.serial.c_str(),
-                tls::FormatDate(entry.revoked_at).c_str());
+    std::println(std::cout, "  serial     {}, since {}", entry.serial,
+                 tls::FormatDate(entry.revoked_at));
   }
 }
 

@@ -5,8 +5,8 @@
 
 #include <algorithm>
 #include <cctype>
-#include <cstdio>
 #include <filesystem>
+#include <iostream>
 #include <map>
 #include <utility>
 
@@ -159,7 +159,7 @@ class CertificateIssuer {
   Validation<> IssueOrRenew(const CertificateRequest& request) const {
     const std::string name = request.name();
     if (!arguments_.renew && std::filesystem::exists(PathOf(name))) {
-      std::printf("%s already exists (use --renew to replace it)\n", PathOf(name).c_str());
+      std::println(std::cout, "{} already exists (use --renew to replace it)", PathOf(name));
       return {};
     }
     const bool renewal = IsRenewal(request);
@@ -169,8 +169,8 @@ class CertificateIssuer {
     const auto written = renewal ? authority_.Renew(name, role, request.hosts, validity)
                                  : authority_.Issue(name, role, WithLocalHosts(request), validity);
     if (!written) return std::unexpected(written.error());
-    std::printf("%s, %s.key: %s, valid for %d days\n", PathOf(name).c_str(), name.c_str(),
-                role.ToString().c_str(), arguments_.days);
+    std::println(std::cout, "{}, {}.key: {}, valid for {} days", PathOf(name), name,
+                 role.ToString(), arguments_.days);
     return {};
   }
 
@@ -178,8 +178,8 @@ class CertificateIssuer {
     for (const auto& [name, old] : existing_) {
       if (std::ranges::count(requests, name, &CertificateRequest::name) > 0) continue;
       if (old && old->is_ca) continue;
-      std::printf("%s skipped (name it in %s to renew it)\n", PathOf(name).c_str(),
-                  name.starts_with("member") ? "--hosts" : "--clients");
+      std::println(std::cout, "{} skipped (name it in {} to renew it)", PathOf(name),
+                   name.starts_with("member") ? "--hosts" : "--clients");
     }
   }
 
@@ -221,10 +221,11 @@ ExitCode CreateCertificates(const CertsCreateArguments& arguments) {
     if (lock.error().empty()) return kExitOther;  // the directory is not read-only
   }
   if (created) {
-    std::printf(
-        "%s/authority.crt: CA certificate for all nodes and Quorate clients. Other programs use "
-        "authority.pem. Do not copy authority.key to the nodes\n",
-        arguments.directory.c_str());
+    std::println(
+        std::cout,
+        "{}/authority.crt: CA certificate for all nodes and Quorate clients. Other programs use "
+        "authority.pem. Do not copy authority.key to the nodes",
+        arguments.directory);
   }
   if (arguments.clients.empty()) {
     requests->push_back({.role = {.cluster = "", .client = kDefaultClientName}});

@@ -1,13 +1,14 @@
 #include "tools/auth/show_access.h"
 
 #include <algorithm>
-#include <cstdio>
 #include <functional>
+#include <iostream>
 #include <iterator>
 #include <utility>
 
 #include "src/format/column_width.h"
 #include "tools/common/output.h"
+#include "tools/common/padding.h"
 
 namespace quorate::tools {
 namespace {
@@ -104,7 +105,7 @@ Result<Access> ReadFreshAccess(const Settings& settings) {
 
 void PrintIfNotEnforced(const Access& access) {
   if (!access.enforced) {
-    std::printf("not enforced: everybody may do everything (quorate access on)\n");
+    std::println(std::cout, "not enforced: everybody may do everything (quorate access on)");
   }
 }
 
@@ -134,22 +135,22 @@ ExitCode WhoAmI(const Settings& settings) {
   return ShowAccess(settings, client.ReadAccess({.node = settings.node}), [](const Access& access) {
     const std::string& user = access.asked_by;
     if (user == "*") {
-      std::printf("cluster member (full access)\n");
+      std::println(std::cout, "cluster member (full access)");
     } else if (user.empty()) {
-      std::printf("nobody: no client's certificate, and no name with a secret\n");
+      std::println(std::cout, "nobody: no client's certificate, and no name with a secret");
     } else {
-      std::printf("%s\n", user.c_str());
+      std::println(std::cout, "{}", user);
     }
     const auto self = std::find_if(access.users.begin(), access.users.end(),
                                    [&](const User& one) { return one.name == user; });
     if (self == access.users.end()) {
-      if (access.enforced && user != "*") std::printf("not a user of this cluster\n");
+      if (access.enforced && user != "*") std::println(std::cout, "not a user of this cluster");
       return PrintIfNotEnforced(access);
     }
     for (const Role& role : access.roles) {
       const auto& names = self->roles;
       if (std::find(names.begin(), names.end(), role.name) == names.end()) continue;
-      std::printf("  role %s: %s\n", role.name.c_str(), DescribePermissions(role).c_str());
+      std::println(std::cout, "  role {}: {}", role.name, DescribePermissions(role));
     }
     PrintIfNotEnforced(access);
   });
@@ -160,12 +161,12 @@ ExitCode ListUsers(const Settings& settings) {
     const auto limits = [](const User& user) { return DescribeLimits(user.limits); };
     const int name_width = ColumnWidth(20, access.users, &User::name);
     const int limits_width = ColumnWidth(30, access.users, limits);
-    std::printf("%-*s  %-6s  %-*s  %s\n", name_width, "USER", "SECRET", limits_width, "LIMITS",
-                "ROLES");
+    std::println(std::cout, "{:{}}  {:6}  {:{}}  {}", "USER", name_width, "SECRET", "LIMITS",
+                 limits_width, "ROLES");
     for (const User& user : access.users) {
-      std::printf("%-*s  %-6s  %-*s  %s\n", name_width, user.name.c_str(),
-                  user.has_secret ? "yes" : "-", limits_width, limits(user).c_str(),
-                  JoinNames(user.roles).c_str());
+      std::println(std::cout, "{}  {:6}  {:{}}  {}", PadToBytes(user.name, name_width),
+                   user.has_secret ? "yes" : "-", limits(user), limits_width,
+                   JoinNames(user.roles));
     }
     PrintIfNotEnforced(access);
   });
@@ -174,9 +175,10 @@ ExitCode ListUsers(const Settings& settings) {
 ExitCode ListRoles(const Settings& settings) {
   return ShowAccess(settings, ReadFreshAccess(settings), [](const Access& access) {
     const int name_width = ColumnWidth(20, access.roles, &Role::name);
-    std::printf("%-*s  %s\n", name_width, "ROLE", "MAY");
+    std::println(std::cout, "{:{}}  {}", "ROLE", name_width, "MAY");
     for (const Role& role : access.roles) {
-      std::printf("%-*s  %s\n", name_width, role.name.c_str(), DescribePermissions(role).c_str());
+      std::println(std::cout, "{}  {}", PadToBytes(role.name, name_width),
+                   DescribePermissions(role));
     }
     PrintIfNotEnforced(access);
   });

@@ -2,7 +2,9 @@
 #include <algorithm>
 #include <array>
 #include <cstdio>
+#include <format>
 #include <functional>
+#include <iostream>
 #include <map>
 #include <memory>
 #include <optional>
@@ -72,7 +74,7 @@ ExitCode ReportAccessChange(const Settings& settings, const Result<WriteReply>& 
   if (settings.json) {
     PrintJsonReply(settings, {{"index", result->revision}, {"error", nullptr}}, "change_access");
   } else {
-    std::fprintf(out, "%s (index %lu)\n", text.c_str(), result->revision);
+    std::fputs(std::format("{} (index {})\n", text, result->revision).c_str(), out);
   }
   return kExitOk;
 }
@@ -166,8 +168,8 @@ ExitCode SetUser(const Settings& settings, const UserArguments& arguments) {
       settings, result, "user " + user.name + " has the roles " + JoinNames(user.roles),
       arguments.new_secret ? stderr : stdout);
   if (code == kExitOk && arguments.new_secret) {
-    std::fprintf(stderr, "generated password (it cannot be shown again):\n");
-    std::printf("%s\n", user.secret.c_str());
+    std::fputs("generated password (it cannot be shown again):\n", stderr);
+    std::println(std::cout, "{}", user.secret);
   }
   return code;
 }

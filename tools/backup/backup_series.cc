@@ -2,9 +2,9 @@
 
 #include <algorithm>
 #include <array>
-#include <cinttypes>
-#include <cstdio>
+#include <ctime>
 #include <filesystem>
+#include <format>
 #include <map>
 #include <optional>
 #include <set>
@@ -25,10 +25,7 @@ constexpr char kSeriesTimeFormat[] = "%Y%m%dT%H%M%SZ";
 std::string SeriesName(std::uint64_t cluster_id, const std::tm& time, std::uint64_t number) {
   std::array<char, 32> date{};
   std::strftime(date.data(), date.size(), kSeriesTimeFormat, &time);
-  std::array<char, 96> name{};
-  std::snprintf(name.data(), name.size(), "quorate-%016" PRIx64 "-%s-%06" PRIu64 ".backup",
-                cluster_id, date.data(), number);
-  return name.data();
+  return std::format("quorate-{:016x}-{}-{:06}.backup", cluster_id, date.data(), number);
 }
 
 // Returns nullopt unless SeriesName() produces exactly this name.

@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <chrono>
 #include <cstdio>
+#include <iostream>
 #include <memory>
 
 #include "tools/common/command.h"
@@ -44,7 +45,7 @@ ExitCode TransferLeadership(const Settings& settings, std::uint64_t target) {
     json["error"] = nullptr;
     PrintJsonReply(settings, json);
   } else {
-    std::printf("member %lu is the leader in term %lu\n", result->leader, result->term);
+    std::println(std::cout, "member {} is the leader in term {}", result->leader, result->term);
   }
   WarnOfHigherPriority(client, result->leader);
   return kExitOk;

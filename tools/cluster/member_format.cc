@@ -3,10 +3,11 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <cstdio>
 #include <cstring>
+#include <iostream>
 
 #include "src/format/column_width.h"
+#include "tools/common/padding.h"
 
 namespace quorate::tools {
 namespace {
@@ -103,17 +104,17 @@ Json AsJson(const MemberList& list) {
 void PrintTable(const MemberList& list) {
   const int role = ColumnWidth(std::strlen("ROLE"), list.members, RoleText);
   const int address = ColumnWidth(std::strlen("ADDRESS"), list.members, &MemberInfo::address);
-  std::printf("%4s  %-*s  %10s  %-*s  %-21s  %s\n", "ID", role, "ROLE", "LAG", address, "ADDRESS",
-              "CLIENTS", "STATE");
+  std::println(std::cout, "{:>4}  {:{}}  {:>10}  {:{}}  {:21}  {}", "ID", "ROLE", role, "LAG",
+               "ADDRESS", address, "CLIENTS", "STATE");
   for (const MemberInfo& member : list.members) {
     const bool known = list.node == list.leader && member.id != list.leader;
-    std::printf("%4lu  %-*s  %10s  %-*s  %-21s  %s\n", member.id, role, RoleText(member).c_str(),
-                known ? Grouped(member.lag).c_str() : "-", address, member.address.c_str(),
-                member.client_address.empty() ? "-" : member.client_address.c_str(),
-                StateText(list, member).c_str());
+    std::println(std::cout, "{:4}  {:{}}  {:>10}  {}  {}  {}", member.id, RoleText(member), role,
+                 known ? Grouped(member.lag) : "-", PadToBytes(member.address, address),
+                 PadToBytes(member.client_address.empty() ? "-" : member.client_address, 21),
+                 StateText(list, member));
   }
-  std::printf("%s%s\n", DescribeQuorum(CountVoters(list)).c_str(),
-              list.joint ? " (membership change in progress)" : "");
+  std::println(std::cout, "{}{}", DescribeQuorum(CountVoters(list)),
+               list.joint ? " (membership change in progress)" : "");
 }
 
 }  // namespace quorate::tools

@@ -30,13 +30,14 @@ bool StatusLine::Due() const {
 
 void StatusLine::Show(const std::string& text) {
   next_ = Clock::now() + period_;
-  std::fprintf(stderr, terminal_ ? "\r%s\x1b[K" : "%s\n", text.c_str());
+  const std::string line = terminal_ ? "\r" + text + "\x1b[K" : text + "\n";
+  std::fputs(line.c_str(), stderr);
   std::fflush(stderr);
   shown_ = true;
 }
 
 void StatusLine::Clear() {
-  if (terminal_ && shown_) std::fprintf(stderr, "\r\x1b[K");
+  if (terminal_ && shown_) std::fputs("\r\x1b[K", stderr);
   shown_ = false;
 }
 

@@ -3,7 +3,9 @@
 #include <cctype>
 #include <cmath>
 #include <cstdio>
+#include <format>
 #include <fstream>
+#include <iostream>
 #include <memory>
 #include <set>
 #include <string>
@@ -32,9 +34,9 @@ struct DoctorOptions {
 };
 
 void Print(const Finding& finding) {
-  std::printf("%s%s%s %s\n    Do: %s\n", Colour(STDOUT_FILENO, "31").c_str(),
-              DisplayName(finding.kind), NoColour(STDOUT_FILENO).c_str(),
-              finding.description.c_str(), finding.advice.c_str());
+  std::println(std::cout, "{}{}{} {}\n    Do: {}", Colour(STDOUT_FILENO, "31"),
+               DisplayName(finding.kind), NoColour(STDOUT_FILENO), finding.description,
+               finding.advice);
 }
 
 Json AsJson(const Finding& finding) {
@@ -56,7 +58,7 @@ Json AsJson(const Incident& incident) {
 // Kinds are in lower case, so that a script that searches for a finding does not match an incident.
 void PrintIncidents(const std::vector<Incident>& incidents) {
   if (incidents.empty()) return;
-  std::printf("\nIncidents of the last ten minutes that have ended:\n");
+  std::println(std::cout, "\nIncidents of the last ten minutes that have ended:");
   for (const Incident& incident : incidents) {
     std::string kind = DisplayName(incident.kind);
     for (char& c : kind) c = static_cast<char>(std::tolower(static_cast<unsigned char>(c)));
@@ -66,8 +68,8 @@ void PrintIncidents(const std::vector<Incident>& incidents) {
                                        (incident.at_least ? " after at least " : " after about ") +
                                        diagnosis::FormatDuration(incident.duration)
                                  : ago;
-    std::printf("  %s%s%s, %s: %s\n", Colour(STDOUT_FILENO, "33").c_str(), kind.c_str(),
-                NoColour(STDOUT_FILENO).c_str(), when.c_str(), incident.description.c_str());
+    std::println(std::cout, "  {}{}{}, {}: {}", Colour(STDOUT_FILENO, "33"), kind,
+                 NoColour(STDOUT_FILENO), when, incident.description);
   }
 }
 
@@ -76,8 +78,9 @@ void PrintIncidentsAsJson(const std::vector<Incident>& incidents, bool requested
   if (requested) {
     for (const Incident& incident : incidents) PrintJson(AsJson(incident));
   } else if (!incidents.empty()) {
-    std::fprintf(stderr, "note: add --incidents to list the incidents that have ended (%zu)\n",
-                 incidents.size());
+    const std::string note = std::format(
+        "note: add --incidents to list the incidents that have ended ({})\n", incidents.size());
+    std::fputs(note.c_str(), stderr);
   }
 }
 
@@ -90,12 +93,12 @@ void PrintHealthy(const Histories& nodes, bool had_incidents) {
     reads += node.Sum("/reads/count", 10) / 10;
     if (node.has_history()) ++with_history;
   }
-  std::printf("%shealthy%s: %s %zu of %zu nodes; %s writes/s, %s reads/s\n",
-              Colour(STDOUT_FILENO, "32").c_str(), NoColour(STDOUT_FILENO).c_str(),
-              had_incidents ? "no current problems (see the incidents below) on"
-                            : "no problems found in the recent history of",
-              with_history, nodes.size(), Grouped(static_cast<std::uint64_t>(writes)).c_str(),
-              Grouped(static_cast<std::uint64_t>(reads)).c_str());
+  std::println(std::cout, "{}healthy{}: {} {} of {} nodes; {} writes/s, {} reads/s",
+               Colour(STDOUT_FILENO, "32"), NoColour(STDOUT_FILENO),
+               had_incidents ? "no current problems (see the incidents below) on"
+                             : "no problems found in the recent history of",
+               with_history, nodes.size(), Grouped(static_cast<std::uint64_t>(writes)),
+               Grouped(static_cast<std::uint64_t>(reads)));
 }
 
 // Most rules need a node's history, so their silence proves nothing without it.

@@ -1,9 +1,9 @@
 // quorate trace: lists slow and failed requests, and shows the latency of one across all nodes.
 #include <algorithm>
 #include <chrono>
-#include <cstdio>
 #include <cstring>
-#include <ctime>
+#include <format>
+#include <iostream>
 #include <memory>
 #include <string>
 #include <tuple>
@@ -16,6 +16,7 @@
 #include "tools/common/command.h"
 #include "tools/common/node_documents.h"
 #include "tools/common/output.h"
+#include "tools/common/padding.h"
 
 namespace quorate::tools {
 namespace {
@@ -24,19 +25,11 @@ constexpr int kWaterfallWidth = 40;
 constexpr std::size_t kMaxListedRequests = 20;
 
 std::string TimeOfDay(std::int64_t at_ms) {
-  const std::time_t seconds = at_ms / 1000;
-  std::tm utc{};
-  gmtime_r(&seconds, &utc);
-  char text[32];
-  std::snprintf(text, sizeof(text), "%02d:%02d:%02d.%03d", utc.tm_hour, utc.tm_min, utc.tm_sec,
-                static_cast<int>(at_ms % 1000));
-  return text;
+  return std::format("{:%T}", std::chrono::sys_days() + std::chrono::milliseconds(at_ms));
 }
 
 std::string FormatMs(double us) {
-  char text[32];
-  std::snprintf(text, sizeof(text), us < 1000 ? "%.2f ms" : "%.1f ms", us / 1000);
-  return text;
+  return std::format("{:.{}f} ms", us / 1000, us < 1000 ? 2 : 1);
 }
 
 // Any field may contain bytes that a client chose.
@@ -69,11 +62,12 @@ std::string DescribeBlocker(const Json& record) {
 // Explains the stages whose names do not show the cause.
 void PrintCauses(const Json& record) {
   if (const double us = record.value("stages_us", Json::object()).value("stall", 0.0); us > 0) {
-    std::printf("  the node stood still for %s, for all or part of which the request waited\n",
-                FormatMs(us).c_str());
+    std::println(std::cout,
+                 "  the node stood still for {}, for all or part of which the request waited",
+                 FormatMs(us));
   }
   if (const std::string blocker = DescribeBlocker(record); !blocker.empty()) {
-    std::printf("  waited %s\n", blocker.c_str());
+    std::println(std::cout, "  waited {}", blocker);
   }
 }
 
@@ -90,9 +84,8 @@ void PrintStages(const Json& record) {
     for (int i = from; i < std::min(to, kWaterfallWidth); ++i) bar += "\u2588";
     bar += std::string(static_cast<std::size_t>(std::max(kWaterfallWidth - to, 0)), ' ');
     const bool longest = record.value("because", "") == stage;
-    std::printf("  %s%-8s%s |%s| %9s\n", longest ? Colour(STDOUT_FILENO, "33").c_str() : "",
-                stage.c_str(), longest ? NoColour(STDOUT_FILENO).c_str() : "", bar.c_str(),
-                FormatMs(us).c_str());
+    std::println(std::cout, "  {}{:8}{} |{}| {:>9}", longest ? Colour(STDOUT_FILENO, "33") : "",
+                 stage, longest ? NoColour(STDOUT_FILENO) : "", bar, FormatMs(us));
   }
 }
 
@@ -103,25 +96,25 @@ void PrintDisks(const std::vector<NodeDocument>& entries, const Json& record) {
     if (!node.document.is_object()) continue;
     const std::string note = node.report.id == completed_by ? ", which completed the majority" : "";
     if (!node.document.contains("sync_us")) {
-      std::printf("  node %lu: no timing recorded for the entry%s\n", node.report.id, note.c_str());
+      std::println(std::cout, "  node {}: no timing recorded for the entry{}", node.report.id,
+                   note);
       continue;
     }
-    std::printf("  node %lu: on disk at %s, fsync took %s for %lu entries%s\n", node.report.id,
-                TimeOfDay(node.document.value("synced_at_ms", std::int64_t{0})).c_str(),
-                FormatMs(node.document.value("sync_us", 0.0)).c_str(),
-                node.document.value("entries", std::uint64_t{0}), note.c_str());
+    std::println(std::cout, "  node {}: on disk at {}, fsync took {} for {} entries{}",
+                 node.report.id, TimeOfDay(node.document.value("synced_at_ms", std::int64_t{0})),
+                 FormatMs(node.document.value("sync_us", 0.0)),
+                 node.document.value("entries", std::uint64_t{0}), note);
   }
 }
 
 // Prints the leader's ReadIndex confirmation for the node that the client had contacted.
 void PrintConfirmation(const Json& record) {
-  std::printf("%snode %lu, asked by node %lu, %s the read%s at %s after %s\n",
-              Colour(STDOUT_FILENO, "1").c_str(), record.value("node", std::uint64_t{0}),
-              record.value("asked_by", std::uint64_t{0}),
-              record.value("granted", false) ? "confirmed" : "could not confirm",
-              NoColour(STDOUT_FILENO).c_str(),
-              TimeOfDay(record.value("at_ms", std::int64_t{0})).c_str(),
-              FormatMs(record.value("took_us", 0.0)).c_str());
+  std::println(std::cout, "{}node {}, asked by node {}, {} the read{} at {} after {}",
+               Colour(STDOUT_FILENO, "1"), record.value("node", std::uint64_t{0}),
+               record.value("asked_by", std::uint64_t{0}),
+               record.value("granted", false) ? "confirmed" : "could not confirm",
+               NoColour(STDOUT_FILENO), TimeOfDay(record.value("at_ms", std::int64_t{0})),
+               FormatMs(record.value("took_us", 0.0)));
 }
 
 void PrintRequest(const Json& record, const std::vector<NodeDocument>& entries) {
@@ -133,23 +126,22 @@ void PrintRequest(const Json& record, const std::vector<NodeDocument>& entries) 
                 ? "as a whole call on the " + EscapedField(record, "port") + " port of"
                 : "by " + (client.empty() ? "an unnamed client" : client) + ", " +
                       EscapedField(record, "consistency") + " through";
-  std::printf("%s%s \"%s\" %s node %lu, answered at %s after %s%s\n",
-              Colour(STDOUT_FILENO, "1").c_str(), EscapedField(record, "operation").c_str(),
-              EscapedField(record, "key").c_str(), origin.c_str(),
-              record.value("node", std::uint64_t{0}),
-              TimeOfDay(record.value("at_ms", std::int64_t{0})).c_str(),
-              FormatMs(record.value("took_us", 0.0)).c_str(), NoColour(STDOUT_FILENO).c_str());
+  std::println(std::cout, "{}{} \"{}\" {} node {}, answered at {} after {}{}",
+               Colour(STDOUT_FILENO, "1"), EscapedField(record, "operation"),
+               EscapedField(record, "key"), origin, record.value("node", std::uint64_t{0}),
+               TimeOfDay(record.value("at_ms", std::int64_t{0})),
+               FormatMs(record.value("took_us", 0.0)), NoColour(STDOUT_FILENO));
   if (record.contains("error")) {
-    std::printf("  rejected, %s: %s\n", EscapedField(record["error"], "code").c_str(),
-                EscapedField(record["error"], "message").c_str());
+    std::println(std::cout, "  rejected, {}: {}", EscapedField(record["error"], "code"),
+                 EscapedField(record["error"], "message"));
   }
   if (record.contains("trace_id")) {
-    std::printf("  trace id %s\n", EscapedField(record, "trace_id").c_str());
+    std::println(std::cout, "  trace id {}", EscapedField(record, "trace_id"));
   }
   PrintStages(record);
   PrintCauses(record);
   if (entries.empty()) return;
-  std::printf("  log entry %lu:\n", record.value("index", std::uint64_t{0}));
+  std::println(std::cout, "  log entry {}:", record.value("index", std::uint64_t{0}));
   PrintDisks(entries, record);
 }
 
@@ -188,8 +180,8 @@ int WidthOf(const std::vector<RequestGroup>& groups, std::size_t heading, const 
 // Prints one row per request id, with the time of its last attempt and the latency of its slowest.
 void PrintList(const std::vector<Json>& records, bool is_filtered) {
   if (records.empty()) {
-    std::printf("no slow, timed-out or rejected requests %s\n",
-                is_filtered ? "match the filters" : "are recorded");
+    std::println(std::cout, "no slow, timed-out or rejected requests {}",
+                 is_filtered ? "match the filters" : "are recorded");
     return;
   }
   std::vector<RequestGroup> groups = GroupByRequestId(records);
@@ -204,9 +196,9 @@ void PrintList(const std::vector<Json>& records, bool is_filtered) {
   const char* const user_heading = WidthOf(groups, 0, user_of) > 0 ? "USER " : "";
   const int user_width = WidthOf(groups, std::strlen(user_heading), user_of);
   const int cause_width = WidthOf(groups, std::strlen("BECAUSE "), FormatCauses);
-  std::printf("%-12s %5s  %-16s %-*s%-12s %10s %8s  %-*s %s\n", "TIME (UTC)", "NODE", "REQUEST",
-              user_width, user_heading, "OPERATION", "TOOK", "ATTEMPTS", cause_width, "BECAUSE",
-              "KEY");
+  std::println(std::cout, "{:12} {:>5}  {:16} {:{}}{:12} {:>10} {:>8}  {:{}} {}", "TIME (UTC)",
+               "NODE", "REQUEST", user_heading, user_width, "OPERATION", "TOOK", "ATTEMPTS",
+               "BECAUSE", cause_width, "KEY");
   for (const RequestGroup& group : groups) {
     const Json& slowest = group.slowest();
     std::string nodes;
@@ -214,13 +206,13 @@ void PrintList(const std::vector<Json>& records, bool is_filtered) {
       nodes += (nodes.empty() ? "" : ",") + std::to_string(node);
     }
     const std::string blocker = DescribeBlocker(slowest);
-    std::printf("%-12s %5s  %-16s %-*s%-12s %10s %8lu  %-*s %s%s%s\n",
-                TimeOfDay(group.records.back().value("at_ms", std::int64_t{0})).c_str(),
-                nodes.c_str(), EscapedField(slowest, "request_id").c_str(), user_width,
-                user_of(group).c_str(), EscapedField(slowest, "operation").c_str(),
-                FormatMs(slowest.value("took_us", 0.0)).c_str(), group.attempts, cause_width,
-                FormatCauses(group).c_str(), EscapedField(slowest, "key").c_str(),
-                blocker.empty() ? "" : "  ", blocker.c_str());
+    std::println(
+        std::cout, "{:12} {:>5}  {} {}{} {:>10} {:8}  {} {}{}{}",
+        TimeOfDay(group.records.back().value("at_ms", std::int64_t{0})), nodes,
+        PadToBytes(EscapedField(slowest, "request_id"), 16), PadToBytes(user_of(group), user_width),
+        PadToBytes(EscapedField(slowest, "operation"), 12), FormatMs(slowest.value("took_us", 0.0)),
+        group.attempts, PadToBytes(FormatCauses(group), cause_width), EscapedField(slowest, "key"),
+        blocker.empty() ? "" : "  ", blocker);
   }
 }
 
@@ -271,8 +263,8 @@ ExitCode Trace(const Settings& settings, const RequestFilter& filter) {
       PrintRequest(record, entries);
       if (const std::size_t repeated = CountRepeated(records, i); repeated > 0) {
         i += repeated;
-        std::printf("  repeated %zu more times, most recently at %s\n", repeated,
-                    TimeOfDay(records[i].value("at_ms", std::int64_t{0})).c_str());
+        std::println(std::cout, "  repeated {} more times, most recently at {}", repeated,
+                     TimeOfDay(records[i].value("at_ms", std::int64_t{0})));
       }
       continue;
     }

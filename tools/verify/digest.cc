@@ -1,10 +1,8 @@
 #include "tools/verify/digest.h"
 
 #include <algorithm>
-#include <array>
 #include <charconv>
-#include <cinttypes>
-#include <cstdio>
+#include <format>
 #include <set>
 #include <tuple>
 #include <utility>
@@ -62,9 +60,7 @@ std::optional<Digest> ParseDigest(const Json& document) try {
 }
 
 std::string HashText(std::uint64_t hash) {
-  std::array<char, 17> text{};
-  std::snprintf(text.data(), text.size(), "%016" PRIx64, hash);
-  return text.data();
+  return std::format("{:016x}", hash);
 }
 
 bool AllEqual(const Digests& digests) {

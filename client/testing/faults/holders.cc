@@ -1,8 +1,7 @@
 #include "client/testing/faults/holders.h"
 
 #include <algorithm>
-#include <array>
-#include <charconv>
+#include <format>
 
 namespace quorate::testing::internal {
 namespace {
@@ -17,8 +16,7 @@ constexpr std::chrono::minutes kMaxTtlOfLock{1};
 
 // etcd's locks and elections queue as NAME/LEASE, with the ID in hexadecimal.
 std::optional<Range> EtcdQueueOf(const std::string& key, std::uint64_t lease) {
-  std::array<char, 16> digits{};
-  const std::string id(digits.data(), std::to_chars(digits.begin(), digits.end(), lease, 16).ptr);
+  const std::string id = std::format("{:x}", lease);
   if (!key.ends_with("/" + id)) return std::nullopt;
   return Range::Prefix(key.substr(0, key.size() - id.size()));
 }

@@ -1,9 +1,9 @@
 #include "client/testing/relay/stream_edits.h"
 
 #include <algorithm>
-#include <array>
 #include <charconv>
 #include <cstdint>
+#include <format>
 
 namespace quorate::testing::internal {
 
@@ -34,10 +34,7 @@ std::string WithAddedAge(std::string_view events, std::chrono::microseconds lag)
 
 std::string AsChunk(std::string_view content) {
   if (content.empty()) return "";
-  std::array<char, 16> digits{};
-  std::string chunk(digits.data(),
-                    std::to_chars(digits.begin(), digits.end(), content.size(), 16).ptr);
-  return chunk.append("\r\n").append(content).append("\r\n");
+  return std::format("{:x}\r\n{}\r\n", content.size(), content);
 }
 
 }  // namespace quorate::testing::internal

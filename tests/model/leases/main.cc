@@ -1,7 +1,7 @@
 // quorate-model-leases: checks every interleaving of lease reads. See ../README.md.
 #include <algorithm>
 #include <chrono>
-#include <cstdio>
+#include <iostream>
 #include <iterator>
 #include <string_view>
 #include <vector>
@@ -48,17 +48,17 @@ bool RunModel(const Run& run, int writes) {
   const bool stale = search.FindStaleRead();
   const std::chrono::duration<double> took = std::chrono::steady_clock::now() - begun;
   const bool expected = stale == (run.bug != InjectedBug::kNone);
-  std::printf("%-12s %s: %s%s (%zu states, %zu steps, %.1f s)\n", run.name, run.description,
-              stale ? "a stale read" : "no stale read", expected ? "" : ", which is WRONG",
-              search.states(), search.steps(), took.count());
-  if (stale) std::printf("    %s\n", search.DescribeTrace().c_str());
-  std::fflush(stdout);
+  std::println(std::cout, "{:12} {}: {}{} ({} states, {} steps, {:.1f} s)", run.name,
+               run.description, stale ? "a stale read" : "no stale read",
+               expected ? "" : ", which is WRONG", search.states(), search.steps(), took.count());
+  if (stale) std::println(std::cout, "    {}", search.DescribeTrace());
+  std::cout.flush();
   return expected;
 }
 
 int Usage() {
-  std::puts("usage: quorate-model-leases [--two-writes] [NAME...]");
-  for (const Run& run : kRuns) std::printf("  %-12s %s\n", run.name, run.description);
+  std::println(std::cout, "usage: quorate-model-leases [--two-writes] [NAME...]");
+  for (const Run& run : kRuns) std::println(std::cout, "  {:12} {}", run.name, run.description);
   return 2;
 }
 

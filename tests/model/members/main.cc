@@ -1,8 +1,8 @@
 // quorate-model-members: checks every interleaving of membership changes. See ../README.md.
 #include <chrono>
-#include <cstdio>
 #include <cstdlib>
 #include <functional>
+#include <iostream>
 #include <string>
 #include <string_view>
 
@@ -37,12 +37,12 @@ class Report {
     const std::string found = result.violation.empty() ? "holds"
                                                        : std::to_string(result.trace.size()) +
                                                              " steps: " + result.violation;
-    std::printf("%s %-62s %9zu states%s %6.1f s  %s\n", expected ? "  " : "!!", name.c_str(),
-                result.states, result.exhaustive ? ", all" : "     ", took.count(), found.c_str());
+    std::println(std::cout, "{} {:62} {:9} states{} {:6.1f} s  {}", expected ? "  " : "!!", name,
+                 result.states, result.exhaustive ? ", all" : "     ", took.count(), found);
     if (!arguments_.quiet || !expected) {
-      for (const std::string& line : result.trace) std::printf("        %s\n", line.c_str());
+      for (const std::string& line : result.trace) std::println(std::cout, "        {}", line);
     }
-    std::fflush(stdout);
+    std::cout.flush();
   }
   bool good() const { return good_; }
 
@@ -52,7 +52,7 @@ class Report {
 };
 
 void TryRules(Report& report, const Scenarios& s, std::size_t limit) {
-  std::puts("Correct rules, exhaustive search:");
+  std::println(std::cout, "Correct rules, exhaustive search:");
   const auto explore = [&](const Scenario& scenario, bool long_run) {
     report.Try(scenario.name, true, long_run, [&] { return Explore(scenario, {}, {}, limit); });
   };
@@ -73,7 +73,7 @@ void TryRules(Report& report, const Scenarios& s, std::size_t limit) {
 }
 
 void TryWalks(Report& report, const Scenarios& s, const Arguments& arguments) {
-  std::puts("Correct rules, random walks with larger bounds:");
+  std::println(std::cout, "Correct rules, random walks with larger bounds:");
   const int walks = arguments.deep ? 2'000'000 : 200'000;
   report.Try(s.any_three_of_five.name, true, true,
              [&] { return RandomWalk(s.any_three_of_five, {}, walks, arguments.seed); });
@@ -81,7 +81,7 @@ void TryWalks(Report& report, const Scenarios& s, const Arguments& arguments) {
 
 void TryInjectedBugs(Report& report, const Scenarios& s) {
   constexpr std::size_t kEnough = 20'000'000;
-  std::puts("Injected bugs (each must be found):");
+  std::println(std::cout, "Injected bugs (each must be found):");
   for (const InjectedBug& bug : InjectedBugs(s)) {
     Scenario scenario = bug.scenario;
     scenario.terms = bug.terms;
@@ -93,7 +93,7 @@ void TryInjectedBugs(Report& report, const Scenarios& s) {
 }
 
 void TryRelaxedRules(Report& report, const Scenarios& s, std::size_t limit) {
-  std::puts("Without the rules that joint consensus does not need:");
+  std::println(std::cout, "Without the rules that joint consensus does not need:");
   const Rules relaxed{.change_before_term_start = true, .change_on_uncommitted = true};
   for (const Scenario* scenario :
        {&s.two_of_three_leave, &s.one_comes_or_goes, &s.one_of_four_leaves, &s.one_comes_one_goes,
@@ -116,8 +116,8 @@ int Main(int argc, char** argv) {
     } else if (argument == "--seed" && i + 1 < argc) {
       arguments.seed = static_cast<unsigned>(std::strtoul(argv[++i], nullptr, 10));
     } else if (argument.substr(0, 1) == "-") {
-      std::fputs("usage: quorate-model-members [--all | --deep] [--quiet] [--seed N] [WORDS]\n",
-                 stderr);
+      std::println(std::cerr,
+                   "usage: quorate-model-members [--all | --deep] [--quiet] [--seed N] [WORDS]");
       return 2;
     } else {
       arguments.only = argument;
@@ -130,7 +130,8 @@ int Main(int argc, char** argv) {
   TryWalks(report, scenarios, arguments);
   TryInjectedBugs(report, scenarios);
   TryRelaxedRules(report, scenarios, limit);
-  std::puts(report.good() ? "All as expected." : "NOT as expected: see the lines with !!");
+  std::println(std::cout, "{}",
+               report.good() ? "All as expected." : "NOT as expected: see the lines with !!");
   return report.good() ? 0 : 1;
 }
 

@@ -2,7 +2,7 @@
 // See ../README.md.
 #include <algorithm>
 #include <chrono>
-#include <cstdio>
+#include <iostream>
 #include <iterator>
 #include <string_view>
 #include <vector>
@@ -59,17 +59,17 @@ bool RunModel(const Run& run, Bounds bounds) {
   const std::chrono::duration<double> took = std::chrono::steady_clock::now() - begun;
   const bool stale = !trace.empty();
   const bool expected = stale == (run.bug != InjectedBug::kNone);
-  std::printf("%-16s %s: %s%s (%zu states, %.1f s)\n", run.name, run.description,
-              stale ? "a stale read" : "no stale read", expected ? "" : ", which is WRONG", states,
-              took.count());
-  if (stale) std::printf("    %s\n", trace.c_str());
-  std::fflush(stdout);
+  std::println(std::cout, "{:16} {}: {}{} ({} states, {:.1f} s)", run.name, run.description,
+               stale ? "a stale read" : "no stale read", expected ? "" : ", which is WRONG", states,
+               took.count());
+  if (stale) std::println(std::cout, "    {}", trace);
+  std::cout.flush();
   return expected;
 }
 
 int Usage() {
-  std::puts("usage: quorate-model-polls [--deep] [NAME...]");
-  for (const Run& run : kRuns) std::printf("  %-16s %s\n", run.name, run.description);
+  std::println(std::cout, "usage: quorate-model-polls [--deep] [NAME...]");
+  for (const Run& run : kRuns) std::println(std::cout, "  {:16} {}", run.name, run.description);
   return 2;
 }
 

@@ -1,7 +1,7 @@
 // The closed loop counts requests as `quorate bench` does: those that start during the measurement
 // and succeed.
 #include <algorithm>
-#include <cstdio>
+#include <iostream>
 #include <stdexcept>
 
 #include "client/common/etcd_limits.h"
@@ -113,13 +113,15 @@ class ClosedLoop {
 
   void Report() const {
     if (plan_.seconds == 0) {
-      std::printf("keys=%zu\n", static_cast<std::size_t>(preloaded_));
+      std::println(std::cout, "keys={}", preloaded_);
       return;
     }
-    std::printf("ops/s=%.1f p50us=%.1f p99us=%.1f p999us=%.1f errors=%zu not_found=%zu total=%zu\n",
-                static_cast<double>(latencies_.count()) / plan_.seconds,
-                Microseconds(latencies_, 0.5), Microseconds(latencies_, 0.99),
-                Microseconds(latencies_, 0.999), errors_, not_found_, succeeded_);
+    std::println(
+        std::cout,
+        "ops/s={:.1f} p50us={:.1f} p99us={:.1f} p999us={:.1f} errors={} not_found={} total={}",
+        static_cast<double>(latencies_.count()) / plan_.seconds, Microseconds(latencies_, 0.5),
+        Microseconds(latencies_, 0.99), Microseconds(latencies_, 0.999), errors_, not_found_,
+        succeeded_);
   }
 
   const Plan plan_;

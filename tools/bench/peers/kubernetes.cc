@@ -7,7 +7,7 @@
 #include <algorithm>
 #include <boost/asio/steady_timer.hpp>
 #include <cmath>
-#include <cstdio>
+#include <iostream>
 
 #include "tools/bench/peers/background_calls.h"
 #include "tools/bench/peers/object_watches.h"
@@ -155,12 +155,13 @@ class KubernetesLoad {
 
   void Report(double seconds) const {
     Require(latencies_.count() > 0, "no update started during the measurement");
-    std::printf("ops/s=%.1f p50us=%.1f p99us=%.1f event_p50us=%.1f event_p99us=%.1f ",
-                static_cast<double>(latencies_.count()) / seconds, Microseconds(latencies_, 0.5),
-                Microseconds(latencies_, 0.99), Microseconds(watches_.latencies(), 0.5),
-                Microseconds(watches_.latencies(), 0.99));
-    std::printf("total=%zu conflicts=%zu events=%zu %s\n", updates_, conflicts_, watches_.events(),
-                background_.Totals().c_str());
+    std::print(std::cout,
+               "ops/s={:.1f} p50us={:.1f} p99us={:.1f} event_p50us={:.1f} event_p99us={:.1f} ",
+               static_cast<double>(latencies_.count()) / seconds, Microseconds(latencies_, 0.5),
+               Microseconds(latencies_, 0.99), Microseconds(watches_.latencies(), 0.5),
+               Microseconds(watches_.latencies(), 0.99));
+    std::println(std::cout, "total={} conflicts={} events={} {}", updates_, conflicts_,
+                 watches_.events(), background_.Totals());
   }
 
   const Plan plan_;

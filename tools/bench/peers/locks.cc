@@ -1,5 +1,5 @@
 // Clients compete for a few locks, and each releases its lock as soon as it holds it.
-#include <cstdio>
+#include <iostream>
 #include <string>
 #include <vector>
 
@@ -24,9 +24,9 @@ class LockLoad {
     end_ = begin_ + plan_.duration();
     for (std::size_t client = 0; client < plan_.clients; ++client) Lock(client);
     while (channel_.busy()) RunOne(loop_);
-    std::printf("ops/s=%.1f p50us=%.1f p99us=%.1f total=%zu\n",
-                static_cast<double>(latencies_.count()) / plan_.seconds,
-                Microseconds(latencies_, 0.5), Microseconds(latencies_, 0.99), total_);
+    std::println(std::cout, "ops/s={:.1f} p50us={:.1f} p99us={:.1f} total={}",
+                 static_cast<double>(latencies_.count()) / plan_.seconds,
+                 Microseconds(latencies_, 0.5), Microseconds(latencies_, 0.99), total_);
   }
 
  private:

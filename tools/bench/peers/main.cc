@@ -1,5 +1,5 @@
 // The command line of `quorate-peer-load`.
-#include <cstdio>
+#include <iostream>
 #include <sstream>
 #include <stdexcept>
 
@@ -100,7 +100,7 @@ int main(int argc, char** argv) {
     quorate::peers::RunLoad(quorate::peers::ParsePlan({argv + 1, argv + argc}));
     return 0;
   } catch (const std::exception& error) {
-    std::fprintf(stderr, "quorate-peer-load: %s\n", error.what());
+    std::println(std::cerr, "quorate-peer-load: {}", error.what());
     return 1;
   }
 }

@@ -1,5 +1,5 @@
 // Loads, lists, reads or overwrites the objects, and reports the bytes of values and the time.
-#include <cstdio>
+#include <iostream>
 
 #include "tools/bench/load_order.h"
 #include "tools/bench/peers/objects.h"
@@ -19,8 +19,8 @@ class ObjectLoad {
   void Run() {
     for (std::size_t i = 0; i < plan_.clients; ++i) StartClient();
     while (channel_.busy()) RunOne(loop_);
-    std::printf("seconds=%.6f bytes=%zu total=%zu\n", Seconds(Clock::now() - start_), bytes_,
-                total_);
+    std::println(std::cout, "seconds={:.6f} bytes={} total={}", Seconds(Clock::now() - start_),
+                 bytes_, total_);
   }
 
  private:
@@ -72,7 +72,7 @@ class ObjectLoad {
     bytes_ += value.size();
     if (Clock::now() < reported_ + std::chrono::seconds(10)) return;
     reported_ = Clock::now();
-    std::fprintf(stderr, "  %zu MB after %.0f s\n", bytes_ / 1'000'000,
+    std::println(std::cerr, "  {} MB after {:.0f} s", bytes_ / 1'000'000,
                  Seconds(reported_ - start_));
   }
 

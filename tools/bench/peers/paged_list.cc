@@ -1,7 +1,7 @@
 // The first page of a list is linearizable, and the others are read at its revision. Like the calls
 // of etcd's Go client, the pages use the connections in turn.
-#include <cstdio>
 #include <deque>
+#include <iostream>
 #include <stdexcept>
 
 #include "src/etcd_api/proto/etcd.pb.h"
@@ -29,9 +29,9 @@ class PagedLists {
     active_clients_ = plan_.clients;
     for (std::size_t i = 0; i < plan_.clients; ++i) StartList();
     while (active_clients_ > 0) RunOne(loop_);
-    std::printf("p50us=%.1f p99us=%.1f lists=%zu total=%zu\n", Microseconds(latencies_, 0.5),
-                Microseconds(latencies_, 0.99), static_cast<std::size_t>(latencies_.count()),
-                completed_);
+    std::println(std::cout, "p50us={:.1f} p99us={:.1f} lists={} total={}",
+                 Microseconds(latencies_, 0.5), Microseconds(latencies_, 0.99), latencies_.count(),
+                 completed_);
   }
 
  private:

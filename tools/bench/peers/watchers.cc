@@ -2,8 +2,8 @@
 // scheduled time of its put, so a server gains nothing by delaying the writer. As in etcd's Go
 // client, the watchers of one connection share a stream.
 #include <boost/asio/steady_timer.hpp>
-#include <cstdio>
 #include <deque>
+#include <iostream>
 #include <stdexcept>
 #include <utility>
 
@@ -37,9 +37,9 @@ class Watchers {
     SendDuePuts();
     // OnEvent() rejects duplicates, so this total means that every watcher has all its events.
     while (events_ < received_.size() || acknowledged_ < puts_) RunOne(loop_);
-    std::printf("p50us=%.1f p99us=%.1f p999us=%.1f puts=%zu total=%zu\n",
-                Microseconds(latencies_, 0.5), Microseconds(latencies_, 0.99),
-                Microseconds(latencies_, 0.999), puts_, events_);
+    std::println(std::cout, "p50us={:.1f} p99us={:.1f} p999us={:.1f} puts={} total={}",
+                 Microseconds(latencies_, 0.5), Microseconds(latencies_, 0.99),
+                 Microseconds(latencies_, 0.999), puts_, events_);
   }
 
  private:
