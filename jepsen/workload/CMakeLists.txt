@@ -10,7 +10,7 @@ target_link_libraries(quorate_workloads PUBLIC quorate_client quorate_tls nlohma
 
 add_executable(quorate-workload main.cc)
 target_link_libraries(quorate-workload PRIVATE quorate_flags quorate_workloads CLI11::CLI11)
-# GCC 12 reports a false mismatch for Boost 1.74's coroutine frames if it inlines only one of operator new and operator delete.
+# GCC reports a false mismatch for Boost 1.74's coroutine frames if it inlines only one of operator new and operator delete.
 target_compile_options(quorate_workloads PRIVATE $<$<CXX_COMPILER_ID:GNU>:-Wno-mismatched-new-delete>)
 
 # Times single calls for `./run regions`.

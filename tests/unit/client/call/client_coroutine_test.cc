@@ -37,7 +37,7 @@ class boost::asio::async_result<AskExecutor, void(quorate::Result<quorate::Write
   }
 };
 
-// GCC 12 reports a false positive when it inlines Boost 1.74's coroutine frame allocation.
+// GCC reports a false positive when it inlines Boost 1.74's coroutine frame allocation.
 #pragma GCC diagnostic ignored "-Wmismatched-new-delete"
 
 namespace quorate::client_coroutine_test {
@@ -84,9 +84,8 @@ awaitable<void> WithoutOptions(Client& client) {
 }
 
 awaitable<void> WithSetters(Client& client, std::shared_ptr<int> counted) {
-  const auto on_lost = [counted] {};  // GCC 12 would destroy an inline lambda twice
-  const auto session =
-      co_await client.AsyncOpenSession(SessionOptions().Ttl(5s).OnLost(on_lost), use_awaitable);
+  const auto session = co_await client.AsyncOpenSession(
+      SessionOptions().Ttl(5s).OnLost([counted] {}), use_awaitable);
   EXPECT_TRUE(session);
   EXPECT_TRUE(co_await client.AsyncPut(std::string(kKey), std::string(kValue),
                                        WriteOptions().Session(*session).Attach().RequestId(kKey),
