@@ -10,6 +10,7 @@
 #include <boost/asio/use_awaitable.hpp>
 #include <iostream>
 #include <string>
+#include <tuple>
 
 #include "errors.h"
 #include "options.h"
@@ -31,7 +32,6 @@ struct Progress {
 };
 
 awaitable<void> Increment(quorate::Client& client, quorate::Session session, Progress& progress) {
-  // Not {.session = session}: GCC 12 destroys what a co_await makes by braces twice.
   const auto once = quorate::WriteOptions().Session(session);
   for (int i = 0; i < kWritesEach; ++i) {
     const auto sum = co_await client.AsyncIncrement(kCounter, 1, once, use_awaitable);
@@ -43,7 +43,8 @@ awaitable<void> Increment(quorate::Client& client, quorate::Session session, Pro
   if (!total) progress.exit_code = examples::GiveUp(total.error());
   std::cout << kWorkers * kWritesEach << " increments, " << progress.failed << " failed, counter "
             << (total ? total->value : total.error().detail) << '\n';
-  co_await client.AsyncCloseSession(session, use_awaitable);
+  // If this fails, the session expires.
+  std::ignore = co_await client.AsyncCloseSession(session, use_awaitable);
   client.Close();
 }
 

@@ -92,7 +92,7 @@ class DamagedExpiry : public RangeCommandTest {
     }
     ASSERT_FALSE(damaged_.empty());
   }
-  void ReportDamage() { db_->NoteReadError(Fail(ErrorCode::kCorrupt, "found by a check").value()); }
+  void ReportDamage() { db_->NoteReadError(Fail(ErrorCode::kCorrupt, "found by a check").error()); }
   void Repair() {
     for (const Place& place : std::exchange(damaged_, {})) Flip(place);
     ASSERT_FALSE(db_->ConfirmCorruption());

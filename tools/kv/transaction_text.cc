@@ -235,9 +235,9 @@ class TransactionBuilder {
     constexpr std::size_t kMost = input_limits::kMaxRangeTransactionParts;
     auto wrong =
         Wrong(line, "too many comparisons and operations: the limit is " + std::to_string(kMost));
-    wrong.value().code = ErrorCode::kTooLarge;
-    wrong.value().have = part_count_;
-    wrong.value().want = kMost;
+    wrong.error().code = ErrorCode::kTooLarge;
+    wrong.error().have = part_count_;
+    wrong.error().want = kMost;
     return wrong;
   }
 

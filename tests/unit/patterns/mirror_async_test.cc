@@ -79,9 +79,10 @@ TEST_F(AsyncMirrorWait, EndsWithTheMirrorOrItsClient) {
 }
 
 asio::awaitable<void> ReadOwnWrite(Client& client, Mirror mirror, std::string& value) {
-  co_await client.AsyncWait(mirror, kPatience, asio::use_awaitable);
+  EXPECT_TRUE(co_await client.AsyncWait(mirror, kPatience, asio::use_awaitable));
   const auto put = co_await client.AsyncPut("config/a", "new", asio::use_awaitable);
-  co_await client.AsyncWaitFor(mirror, put.value().token, kPatience, asio::use_awaitable);
+  EXPECT_TRUE(
+      co_await client.AsyncWaitFor(mirror, put.value().token, kPatience, asio::use_awaitable));
   value = mirror.Read("config/a", kWaitForever).value().value_or(Item()).value;
   client.AsyncWait(mirror, 0ms, [&value](const Result<Token>& at) { value += CodeOf(at); });
   value += " ";

@@ -683,7 +683,7 @@ TEST_F(BitRotTest, DoesNotTravelInACheckpoint) {
 
 TEST_F(BitRotTest, IsRememberedAcrossRestartsWhileItLasts) {
   FlipAByte();
-  db_->NoteReadError(Fail(ErrorCode::kCorrupt, "found").value());
+  db_->NoteReadError(Fail(ErrorCode::kCorrupt, "found").error());
   for (const bool corrupt : {true, false}) {
     db_.reset();
     if (!corrupt) FlipAByte();
