@@ -1,24 +1,20 @@
 # quorate::client, the C++ client library. It is a separate CMake project, so that others can add this folder alone, or
 # build and install it. Its public headers are include/quorate/*.h. It uses nothing outside this folder.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 include(cmake/version.cmake)
 project(quorate_client VERSION ${QUORATE_VERSION} LANGUAGES CXX)
 option(QUORATE_INSTALL "Install the client library, with its headers, together with this project" ${PROJECT_IS_TOP_LEVEL})
 
+include(cmake/toolchain.cmake)
+quorate_check_toolchain(${PROJECT_SOURCE_DIR}/include/quorate/toolchain.h)
+if(QUORATE_PROBLEM)
+  message(FATAL_ERROR "Quorate's client library ${QUORATE_PROBLEM}")
+endif()
 include(cmake/needs.cmake)
 
-# The sources include each other as "client/...". The top-level project defines the include root. In another project this
-# folder may have any name, so a symbolic link provides the right one. Our warnings are hidden from that project.
-if(NOT DEFINED QUORATE_SOURCES)
-  set(QUORATE_SOURCES ${PROJECT_BINARY_DIR}/sources)
-  set(QUORATE_GENERATED ${PROJECT_BINARY_DIR}/generated)
-  file(MAKE_DIRECTORY ${QUORATE_SOURCES})
-  file(CREATE_LINK ${PROJECT_SOURCE_DIR} ${QUORATE_SOURCES}/client SYMBOLIC)
-  add_compile_options(-w)
-  set_property(DIRECTORY PROPERTY SYSTEM ON)
-  set(CMAKE_CXX_CLANG_TIDY "")
-  set(CMAKE_UNITY_BUILD OFF)
-  set(IN_OTHER_PROJECT ON)
+# Within Quorate's own build, the top-level project provides the settings and the include path.
+if(NOT quorate_IS_TOP_LEVEL)
+  include(cmake/own_settings.cmake)
 endif()
 
 # The library can be linked into a shared library, such as a Python module. That exports Boost.Asio's symbols but not ours.
@@ -58,8 +54,8 @@ target_link_libraries(quorate_client PUBLIC ${QUORATE_BOOST} Threads::Threads
 
 add_subdirectory(testing)
 
-if(IN_OTHER_PROJECT)
-  include(cmake/own_settings.cmake)
+if(NOT quorate_IS_TOP_LEVEL)
+  quorate_apply_own_settings()
 endif()
 if(QUORATE_INSTALL)
   include(cmake/install.cmake)

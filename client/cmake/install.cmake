@@ -4,6 +4,7 @@ include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 set(QUORATE_CMAKE_DIR ${CMAKE_INSTALL_LIBDIR}/cmake/quorate)
 file(RELATIVE_PATH QUORATE_PC_PREFIX /prefix/${CMAKE_INSTALL_LIBDIR}/pkgconfig /prefix)
+file(RELATIVE_PATH QUORATE_CMAKE_TO_HEADERS ${CMAKE_INSTALL_FULL_LIBDIR}/cmake/quorate ${CMAKE_INSTALL_FULL_INCLUDEDIR}/quorate)
 
 # The archives work only with the Boost and the Protobuf that they were compiled with.
 quorate_boost_version(QUORATE_BOOST_VERSION)
@@ -40,6 +41,6 @@ set(installed ${PROJECT_BINARY_DIR}/installed)
 install(DIRECTORY include/quorate DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT client PATTERN boost_version.h EXCLUDE)
 install(FILES ${installed}/boost_version.h DESTINATION ${CMAKE_INSTALL_INCLUDEDIR}/quorate COMPONENT client)
 install(FILES ${installed}/quorate-config.cmake ${installed}/quorate-config-version.cmake
-              cmake/dependencies.cmake cmake/dependency_versions.cmake
+              cmake/dependencies.cmake cmake/dependency_versions.cmake cmake/toolchain.cmake
         DESTINATION ${QUORATE_CMAKE_DIR} COMPONENT client)
 install(FILES ${installed}/quorate.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT client)

@@ -8,7 +8,6 @@ add_library(quorate_testing STATIC
   relay/http_relay.cc relay/native_calls.cc relay/native_relay.cc relay/peer_link.cc relay/relay.cc relay/rest_calls.cc
   relay/native_runs.cc relay/socket.cc relay/stream_edits.cc)
 add_library(quorate::testing ALIAS quorate_testing)
-target_include_directories(quorate_testing PRIVATE ${QUORATE_SOURCES})
 target_link_libraries(quorate_testing PUBLIC quorate_client PRIVATE quorate_proto)
 if(NOT QUORATE_INSTALL)
   set_target_properties(quorate_testing PROPERTIES EXCLUDE_FROM_ALL ON)

@@ -4,5 +4,4 @@ add_library(quorate_tls STATIC alpn.cc certificate.cc certificate_expiry.cc cert
                                revocation_watch.cc password.cc pipe.cc pipe_listener.cc signature.cc socket_bio.cc stream.cc
                                unusable_text.cc verification.cc)
 target_compile_features(quorate_tls PUBLIC cxx_std_23)
-target_include_directories(quorate_tls PUBLIC $<BUILD_INTERFACE:${QUORATE_SOURCES}>)
 target_link_libraries(quorate_tls PUBLIC ${QUORATE_BOOST} ${QUORATE_OPENSSL} Threads::Threads)

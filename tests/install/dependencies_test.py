@@ -1,4 +1,4 @@
-"""Configures projects that have their own dependencies or flags, and checks what the library's files would be compiled with.
+"""Configures projects that have their own dependencies, flags or tools, and checks how the library's files would be compiled.
 
 Nothing is built, so a dependency needs only the header that states its version. ./run platform projects builds real ones.
 """
@@ -26,6 +26,14 @@ OWN_PROTOC = """
 add_executable(protoc "${PROJECT_SOURCE_DIR}/app.cc")
 add_executable(protobuf::protoc ALIAS protoc)
 """
+CXX23 = "202302L"
+OLD_COMPILERS = (("GNU", "15.2.0", "GCC"), ("Clang", "21.1.8", "Clang"))
+# A <version> for each standard library that is too old.
+OLD_LIBRARIES = (
+    "#define __cpp_lib_expected 202211L",
+    "#define __cpp_lib_format 202110L",
+    "#define __cpp_lib_expected 202211L\n#define __cpp_lib_format 202110L\n#define _GLIBCXX_RELEASE 15",
+)
 
 
 def without_search(*packages: str) -> list[str]:
@@ -87,13 +95,26 @@ target_link_libraries({name} INTERFACE {links})
         self.assertNotEqual(status, 0)
         self.assertRegex(errors, message)
 
-    def macros(self, target: str, *headers: str) -> dict[str, str]:
-        """Returns the macros of a file of this target that includes the headers."""
+    def assert_rejects_old_tools(self, command: str, *settings: str) -> None:
+        for identity, version, name in OLD_COMPILERS:
+            pretend = f"set(CMAKE_CXX_COMPILER_ID {identity})\nset(CMAKE_CXX_COMPILER_VERSION {version})\n"
+            message = rf"needs GCC 16 \(or Clang 22\) .* uses {name} {version}\. .* -DCMAKE_CXX_COMPILER="
+            self.assert_rejected(message, pretend + command, *settings)
+        flag = f'-DCMAKE_CXX_FLAGS=-I{self.write("old/version", OLD_LIBRARIES[0]).parent}'
+        self.assert_rejected("needs the standard library of GCC 16 .* Select it with", command, flag, *settings)
+
+    def command(self, target: str) -> list[str]:
+        """Returns the compiler and the flags of a file of this target."""
         entries = json.loads((self.build / "compile_commands.json").read_text("utf-8"))
         words = shlex.split(next(entry["command"] for entry in entries if f"/{target}.dir/" in entry["command"]))
-        flags = [word for word in words[: words.index("-o")] if not word.startswith(("-M", "-fmodule", "-fdeps"))]
-        source = "".join(f"#include <{header}>\n" for header in headers)
-        output = subprocess.check_output([*flags, "-E", "-dM", "-x", "c++", "-"], input=source, text=True)
+        return words[: words.index("-o")]
+
+    def macros(self, target: str, *headers: str, quoted: tuple[str, ...] = ()) -> dict[str, str]:
+        """Returns the macros of a file of this target that includes the headers."""
+        flags = [word for word in self.command(target) if not word.startswith(("-M", "-fmodule", "-fdeps"))]
+        source = "".join([*(f"#include <{name}>\n" for name in headers), *(f'#include "{name}"\n' for name in quoted)])
+        command = [*flags, "-E", "-dM", "-x", "c++", "-"]
+        output = subprocess.check_output(command, input=source, text=True, cwd=self.build)
         return dict(re.findall(r"(?m)^#define (\w+) (.*)$", output))
 
     def installed_file(self, name: str) -> str:
@@ -106,15 +127,14 @@ class AddedLibrary(Project):
             self.boost(109901)
             + self.protobuf(9099003)
             + OWN_PROTOC
-            + self.library("tl::expected", {"tl/expected.hpp": "#define OWN_EXPECTED 1"})
             + self.openssl("# define OPENSSL_VERSION_MAJOR  9")
             + ADD_FOLDER,
             "-DQUORATE_INSTALL=ON",
         )
-        macros = self.macros("quorate_client", BOOST_HEADER, PROTOBUF_HEADER, OPENSSL_HEADER, "tl/expected.hpp")
-        names = ("BOOST_VERSION", "GOOGLE_PROTOBUF_VERSION", "OPENSSL_VERSION_MAJOR", "OWN_EXPECTED")
-        self.assertEqual([macros[name] for name in names], ["109901", "9099003", "9", "1"])
-        self.assertNotRegex((self.build / "CMakeCache.txt").read_text("utf-8"), r"(Boost|Protobuf|tl-expected)_DIR")
+        macros = self.macros("quorate_client", BOOST_HEADER, PROTOBUF_HEADER, OPENSSL_HEADER)
+        names = ("BOOST_VERSION", "GOOGLE_PROTOBUF_VERSION", "OPENSSL_VERSION_MAJOR")
+        self.assertEqual([macros[name] for name in names], ["109901", "9099003", "9"])
+        self.assertNotRegex((self.build / "CMakeCache.txt").read_text("utf-8"), r"(Boost|Protobuf)_DIR")
         self.assertIn("BOOST_VERSION != 109901", self.installed_file("boost_version.h"))
         self.assertIn("Boost 1.99.1", self.installed_file("boost_version.h"))
         self.assertIn("protobuf-lite >= 99.3, protobuf-lite < 99.4", self.installed_file("quorate.pc"))
@@ -173,6 +193,84 @@ class AddedLibrary(Project):
                     self.assertEqual("__cpp_exceptions" in macros, target != "app")
                     self.assertNotIn("__cpp_rtti", macros)  # A client on the application's loop needs the same setting.
 
+    def test_the_library_keeps_its_standard(self) -> None:
+        linked = "add_library(flags INTERFACE)\ntarget_compile_options(flags INTERFACE -std=c++17)\n"
+        for commands, of_app in (
+            ('string(APPEND CMAKE_CXX_FLAGS " -std=c++17")', CXX23),
+            ("set(CMAKE_BUILD_TYPE Own)\nset(CMAKE_CXX_FLAGS_OWN -std=c++17)", CXX23),
+            ("set(CMAKE_CXX_STANDARD 17)", CXX23),
+            ("set(CMAKE_CXX_STANDARD 20)", CXX23),
+            ("set(CMAKE_CXX_STANDARD 26)", "202400L"),
+            ("add_definitions(-std=c++17)", None),
+            ("add_compile_options(-std=c++23 -std=c++17)", "201703L"),
+            (linked + "link_libraries(flags)", "201703L"),
+        ):
+            with self.subTest(commands):
+                self.configure(f"{commands}\n{ADD_FOLDER}")
+                self.assertEqual({self.macros(target)["__cplusplus"] for target in LIBRARY_TARGETS}, {CXX23})
+                if of_app:
+                    self.assertEqual(self.macros("app")["__cplusplus"], of_app)
+
+    def test_the_library_keeps_its_headers(self) -> None:
+        headers = ("client/proto/limits.h", "client/proto/wire.pb.h", "quorate/version.h")
+        for header in headers:
+            self.write(header, "#define OF_THE_PROJECT 1")
+        self.build = self.folder / "build with spaces"
+        self.write(f"{self.build}/quorate/generated/client/proto/wire.pb.h", "")
+        for commands in (
+            "include_directories(.)",
+            "include_directories(BEFORE SYSTEM .)",
+            f'include_directories(. SYSTEM "{CLIENT.parent}" "{CLIENT}/include")',
+            f'string(APPEND CMAKE_CXX_FLAGS " -I{self.folder}")',
+            f'string(APPEND CMAKE_CXX_FLAGS " -iquote {self.folder}")',
+            f"add_compile_options(-I{self.folder} -iquote{self.folder})",
+            "set(CMAKE_INCLUDE_CURRENT_DIR ON)\nset(CMAKE_INCLUDE_CURRENT_DIR_IN_INTERFACE ON)",
+            self.library("own::headers", dict.fromkeys(headers, "#define OF_THE_PROJECT 1"))
+            + "link_libraries(own::headers)",
+            "set(QUORATE_SOURCES .)\nset(QUORATE_GENERATED .)\ninclude_directories(.)",
+        ):
+            with self.subTest(commands):
+                self.configure(f"{commands}\n{ADD_FOLDER}")
+                for target in LIBRARY_TARGETS:
+                    self.assertNotIn("OF_THE_PROJECT", self.macros(target, quoted=headers), target)
+                    self.assertIn("PATH_MAX", self.macros(target, "limits.h"), target)
+                self.assertIn("OF_THE_PROJECT", self.macros("app", quoted=headers[:1]))
+
+    def test_the_library_needs_no_module_scanner(self) -> None:
+        self.configure(f'set(CMAKE_CXX_SCAN_FOR_MODULES ON)\nadd_subdirectory("{CLIENT.parent}" quorate)')
+        rules = (self.build / "build.ninja").read_text("utf-8")
+        self.assertEqual(set(re.findall(r"CXX_SCAN__(\w+?)_\s", rules)), {"app"})
+
+    def test_rejects_old_tools(self) -> None:
+        self.assert_rejects_old_tools(ADD_FOLDER)
+
+
+class Headers(Project):
+    def assert_only_message(self, message: str, *flags: str) -> None:
+        for header in ("client.h", "printing.h", "result.h", "testing.h"):
+            command = [COMPILER, *flags, "-w", f"-I{CLIENT}/include", "-fsyntax-only", "-x", "c++", "-"]
+            source = f"#include <quorate/{header}>\n"
+            done = subprocess.run(command, input=source, capture_output=True, text=True, check=False)
+            with self.subTest(header=header, flags=flags):
+                errors = re.findall(r"error: (.*)", done.stderr)
+                self.assertEqual(len(errors), 2, done.stderr)
+                self.assertIn(message, errors[0])
+                self.assertIn("see_the_error_above", errors[1])
+
+    def test_reject_an_old_compiler(self) -> None:
+        self.assert_only_message("needs GCC 16 or Clang 22", "-std=c++17", "-U__clang__", "-U__GNUC__", "-D__GNUC__=15")
+        old_clang = ("-U__clang__", "-D__clang__", "-U__clang_major__", "-D__clang_major__=21")
+        self.assert_only_message("needs GCC 16 or Clang 22", "-std=c++23", *old_clang)
+
+    def test_reject_an_old_standard(self) -> None:
+        for standard in ("c++17", "c++20"):
+            self.assert_only_message("Compile with -std=c++23", f"-std={standard}")
+
+    def test_reject_an_old_standard_library(self) -> None:
+        for text in OLD_LIBRARIES:
+            folder = self.write("old/version", text).parent
+            self.assert_only_message("needs the standard library of GCC 16", "-std=c++23", f"-I{folder}")
+
 
 class InstalledLibrary(Project):
     prefix: Path
@@ -193,6 +291,10 @@ class InstalledLibrary(Project):
     def test_accepts_targets_of_the_same_versions(self) -> None:
         targets = self.boost(self.boost_number) + self.protobuf(self.protobuf_number)
         self.configure(f"{targets}{FIND_PACKAGE}\n{FIND_PACKAGE}", *without_search("Boost", "Protobuf"))
+
+    def test_rejects_old_tools(self) -> None:
+        self.assert_rejected(r"uses CMake 4\.3\.1\. Put a newer", f"set(CMAKE_VERSION 4.3.1)\n{FIND_PACKAGE}")
+        self.assert_rejects_old_tools(FIND_PACKAGE)
 
     def test_rejects_other_versions(self) -> None:
         both = rf"built with Protobuf {self.protobuf_release}, but this project uses Protobuf 99\.3, .*FetchContent"

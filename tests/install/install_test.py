@@ -1,7 +1,6 @@
 """Builds somebody else's project with the client library, in each way to get it: installed, from a git URL, as a folder.
 
 Compiling the library takes a minute, so only the folder is built whole; of the git URL what shows that its paths are right.
-The library supports older tools than the rest of Quorate, so the folder is built with GCC 12 and the system's CMake if both are installed.
 
 Usage: install_test.py BUILD COMPILER CMAKE [installed] [as_folder] [from_git]. The default is all three ways.
 """
@@ -21,11 +20,8 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 PROJECT = HERE / "project"
 SERVER = pathlib.Path(BUILD).resolve() / "bin" / "quorated"
-# The system's tools cannot use the libraries of another prefix, such as a conda environment.
-HAS_OLD_TOOLS = shutil.which("protoc") == "/usr/bin/protoc" and all(map(shutil.which, ("g++-12", "/usr/bin/cmake")))
-OLD_COMPILER, OLD_CMAKE = ("g++-12", "/usr/bin/cmake") if HAS_OLD_TOOLS else (COMPILER, CMAKE)
 # The public headers must need nothing that a caller does not have: no protobuf, no logging library, no file of this repository.
-ALLOWED = re.compile(r'#include [<"](quorate/|boost/|tl/expected.hpp|[a-z_]+[>"])')
+ALLOWED = re.compile(r'#include [<"](quorate/|boost/|[a-z_]+[>"])')
 # As if the caller's headers were another Boost's than those that the library was built with.
 OTHER_BOOST = """
 #include <boost/version.hpp>
@@ -53,9 +49,9 @@ def fails(*command, saying):
     assert result.returncode != 0 and saying in said, said
 
 
-def configure(work, *settings, cmake=CMAKE, compiler=COMPILER):
+def configure(work, *settings):
     launcher = ["-DCMAKE_CXX_COMPILER_LAUNCHER=ccache"] if shutil.which("ccache") else []
-    run(cmake, "-G", "Ninja", "-S", PROJECT, "-B", work, f"-DCMAKE_CXX_COMPILER={compiler}", *launcher, *settings,
+    run(CMAKE, "-G", "Ninja", "-S", PROJECT, "-B", work, f"-DCMAKE_CXX_COMPILER={COMPILER}", *launcher, *settings,
         stdout=subprocess.DEVNULL)
 
 
@@ -89,12 +85,12 @@ def with_pkg_config(prefix, directory):
     for static in ([], ["--static"]):
         flags = output("pkg-config", *static, "--cflags", "--libs", "quorate", env=where).split()
         assert not any(flag.startswith("-std") for flag in flags), flags
-    run(COMPILER, "-std=c++20", PROJECT / "hello.cc", PROJECT / "ask.cc", *flags, "-o", directory / "hello")
+    run(COMPILER, "-std=c++23", PROJECT / "hello.cc", PROJECT / "ask.cc", *flags, "-o", directory / "hello")
     answer(directory / "hello")
-    fails(COMPILER, "-std=c++17", "-fsyntax-only", "-Wfatal-errors", PROJECT / "ask.cc", *flags, saying="needs C++20")
+    fails(COMPILER, "-std=c++20", "-fsyntax-only", "-Wfatal-errors", PROJECT / "ask.cc", *flags, saying="needs C++23")
     (directory / "other.cc").write_text(OTHER_BOOST)
-    fails(COMPILER, "-std=c++20", directory / "other.cc", *flags, "-o", directory / "other", saying="boost_1_99")
-    fails(COMPILER, "-std=c++20", "-D_GLIBCXX_DEBUG", PROJECT / "hello.cc", PROJECT / "ask.cc", *flags, "-o", directory / "other",
+    fails(COMPILER, "-std=c++23", directory / "other.cc", *flags, "-o", directory / "other", saying="boost_1_99")
+    fails(COMPILER, "-std=c++23", "-D_GLIBCXX_DEBUG", PROJECT / "hello.cc", PROJECT / "ask.cc", *flags, "-o", directory / "other",
           saying="_GLIBCXX_DEBUG")
 
 
@@ -147,14 +143,14 @@ def brings_nothing_else(work):
 def as_folder(directory):
     """Only client/, under another name."""
     folder = shutil.copytree(ROOT / "client", directory / "store")
-    configure(directory / "work", "-DWAY=folder", f"-DFOLDER={folder}", cmake=OLD_CMAKE, compiler=OLD_COMPILER)
+    configure(directory / "work", "-DWAY=folder", f"-DFOLDER={folder}")
     run(CMAKE, "--build", directory / "work")
     answer(directory / "work" / "hello")
     brings_nothing_else(directory / "work")
     assert not any((directory / "work").rglob("libquorate_testing.a")), "built although it is not linked"
     run(CMAKE, "--build", directory / "work", "--target", "fixture")
     run(directory / "work" / "fixture", env={"QUORATED_BINARY": str(SERVER)})
-    fails(OLD_CMAKE, "-DCMAKE_DISABLE_FIND_PACKAGE_tl-expected=ON", directory / "work", saying="apt install libexpected-dev")
+    fails(CMAKE, "-DCMAKE_DISABLE_FIND_PACKAGE_OpenSSL=ON", directory / "work", saying="apt install libssl-dev")
 
 
 def from_git(directory):
@@ -164,8 +160,6 @@ def from_git(directory):
         return
     commit = output("git", "-C", ROOT, "rev-parse", "HEAD").strip()
     settings = ("-DWAY=git", f"-DREPOSITORY=file://{ROOT}", f"-DCOMMIT={commit}")
-    if HAS_OLD_TOOLS:
-        configure(directory / "old", *settings, cmake=OLD_CMAKE, compiler=OLD_COMPILER)
     configure(directory / "work", *settings)
     run(CMAKE, "--build", directory / "work", "--target", "quorate_proto", "CMakeFiles/ask.dir/ask.cc.o")
     brings_nothing_else(directory / "work")

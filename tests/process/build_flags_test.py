@@ -19,7 +19,7 @@ def tags(*flags: str) -> list[str]:
     """Returns the tags for a client with its own thread, and for one on the application's loop."""
     includes = [f"-I{folder}" for folder in FOLDERS.split(";") if folder]
     text = subprocess.check_output(
-        [COMPILER, "-std=c++20", "-E", "-P", *includes, *flags, "-x", "c++", "-"],
+        [COMPILER, "-std=c++23", "-E", "-P", *includes, *flags, "-x", "c++", "-"],
         text=True,
         input="#include <quorate/abi.h>\n@QUORATE_ABI@QUORATE_SHARED_LOOP_ABI\n",
     )

@@ -7,7 +7,8 @@ readonly dependency_table=tools/scripts/dependencies.txt
 readonly conda_prefix=$PWD/build/conda
 # The columns of the table.
 readonly name_column=4 debian_column=5 fedora_column=6 arch_column=7
-# The table, cmake/Versions.cmake, CMakeLists.txt and the package.json files state the same versions.
+# The table, cmake/Versions.cmake, the CMakeLists.txt and package.json files, client/cmake/toolchain.cmake and
+# quorate/toolchain.h state the same versions.
 readonly oldest_gcc=16 oldest_clang=22 oldest_cmake=4.4 oldest_node=26
 readonly fuzz_compiler=clang++-22  # as in CMakePresets.json
 

@@ -1,4 +1,4 @@
-# A third-party project with C++17 as its default and strict warnings. WAY selects how it gets the client library.
+# A third-party project with old policies, C++17 as its default and strict warnings. WAY selects how it gets the client library.
 cmake_minimum_required(VERSION 3.25)
 project(hello LANGUAGES CXX)
 set(CMAKE_CXX_STANDARD 17)
