@@ -48,7 +48,6 @@ LIBRARIES = [
     "libspdlog-dev",
     "libcli11-dev",
     "nlohmann-json3-dev",
-    "libexpected-dev",
     "libgtest-dev",
     "libssl-dev",
     "libnghttp2-dev",

@@ -22,7 +22,7 @@ import subprocess
 import sys
 from dataclasses import dataclass
 
-from packages_support import ROOT, Failure, System, expect, run, step
+from packages_support import ROOT, Failure, System, create_conda_environment, expect, run, step
 
 WORK = ROOT / "build/distributions"
 SEARCH_TIME = "3m"
@@ -87,8 +87,7 @@ class Machine:
         run("chown", "--recursive", f"--reference={self.clone.parent}", self.clone, self.cache)
 
     def install_cmake(self):
-        create = "micromamba create --yes --quiet --override-channels --channel conda-forge --always-copy"
-        run(*create.split(), "--prefix", self.root / "opt/cmake", "--relocate-prefix", "/opt/cmake", CMAKE)
+        create_conda_environment(self.root, "/opt/cmake", CMAKE)
         for program in "cmake", "ctest":
             (self.root / "usr/local/bin" / program).symlink_to(f"/opt/cmake/bin/{program}")
 

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Builds the Debian packages, checks them with lintian, and tries them in a minimal Debian system. Needs root.
+"""Builds the Debian packages, checks them with lintian, and tries them in a minimal Debian system.
 A copy of that system then boots in QEMU, and follows the manual under systemd: a deployment, scheduled backups and
-uploads, their failures, an upgrade and a restore.
+uploads, their failures, an upgrade and a restore. It needs root and micromamba.
 
 Examples:
   ./run platform packages                create the minimal system with debootstrap
@@ -22,7 +22,20 @@ from pathlib import Path
 import packages_backups as backups
 import packages_service as service
 from packages_machines import GUEST_PACKAGES, booted_machine, make_disk
-from packages_support import ROOT, ClusterError, Failure, System, expect, free_ports, run, step, wait_until
+from packages_support import (
+    README_OUTPUT,
+    ROOT,
+    ClusterError,
+    Failure,
+    System,
+    create_conda_environment,
+    expect,
+    free_ports,
+    readme_program,
+    run,
+    step,
+    wait_until,
+)
 
 PROGRAMS = ["quorate-client", "quorate-server"]
 NAMES = {*PROGRAMS, *(f"{name}-dbgsym" for name in PROGRAMS), "libquorate-dev", "quorate-harness"}
@@ -32,6 +45,11 @@ MISSING_LICENCE = "no-copyright-file"
 NOT_IN_DEBIAN = "initial-upload-closes-no-bugs"
 ENABLED_LINK = "etc/systemd/system/multi-user.target.wants/quorated.service"
 TIMER_LINK = "etc/systemd/system/timers.target.wants/quorate-backup.timer"
+# conda-forge's GCC, with Debian's headers and libraries.
+NEW_COMPILER = "/opt/g++"
+NEW_COMPILER_SCRIPT = """#!/bin/sh
+exec /opt/gcc/bin/x86_64-conda-linux-gnu-g++ --sysroot=/ -Wl,-rpath,/opt/gcc/lib "$@"
+"""
 
 
 @contextlib.contextmanager
@@ -89,16 +107,53 @@ def check_manual_pages_and_unit(system):
     expect(not system.has(TIMER_LINK), "the installation enabled backups that are not configured")
 
 
+def expect_rejection(system, script, message):
+    output = system.run("sh", "-c", f"! ({script})")
+    expect(message in " ".join(output.split()), f"`{script}` did not fail with '{message}':\n{output}")
+
+
+def check_old_tools(system):
+    """Each of Debian's own tools is either recent enough, or rejected with a remedy."""
+    step("checking that libquorate-dev rejects Debian's own compiler and CMake if they are too old")
+    gcc = system.run("g++", "-dumpfullversion").strip()
+    cmake = re.findall(r"\d+\.\d+\.\d+", system.run("cmake", "--version"))[0]
+    configure = "cmake -S /tmp -B $(mktemp -d) -DWAY=package"
+    if int(gcc.split(".")[0]) < 16:
+        expect_rejection(system, "g++ -std=c++23 -fsyntax-only /tmp/ask.cc", "needs GCC 16 or Clang 22")
+        expect_rejection(system, configure, f"this project uses GCC {gcc}")
+        expect_rejection(system, f"/opt/cmake/bin/{configure}", f"this project uses GCC {gcc}. Configure a new")
+    if [int(part) for part in cmake.split(".")] < [4, 4]:
+        expect_rejection(system, f"CXX={NEW_COMPILER} {configure}", f"this project uses CMake {cmake}. Put a newer")
+
+
+def install_new_tools(system):
+    """They stay outside PATH, and their runtime stays hidden from the packaged programs."""
+    create_conda_environment(system.root, "/opt/gcc", "gxx_impl_linux-64=16.2")
+    create_conda_environment(system.root, "/opt/cmake", "cmake=4.4")
+    compiler = system.root / NEW_COMPILER.lstrip("/")
+    compiler.write_text(NEW_COMPILER_SCRIPT)
+    compiler.chmod(0o755)
+
+
 def check_library(system, package):
-    step("building programs with libquorate-dev, and Debian's own compiler and CMake")
-    system.apt("install", "g++", "cmake", "make", "pkgconf", *system.copy_in([package]))
+    step("installing libquorate-dev, and GCC 16 and CMake 4.4 from conda-forge")
+    system.apt("install", *system.copy_in([package]))
+    expect(not system.has("usr/bin/g++"), "libquorate-dev depends on a compiler")
+    system.apt("install", "g++", "cmake", "make", "pkgconf")
+    install_new_tools(system)
     system.copy_in((ROOT / "tests/install/project").iterdir())
-    system.run("sh", "-c", "cd /tmp && g++ -std=c++20 hello.cc ask.cc -o hello $(pkg-config --cflags --libs quorate)")
+    check_old_tools(system)
+
+    step("building the README's program with pkg-config, and the fixture with CMake")
     with temporary_node(system) as endpoint:
-        answer = system.run("/tmp/hello", endpoint).strip()
-    expect(answer == "ok", f"the program could not read from the server: {answer}")
-    system.run("cmake", "-S", "/tmp", "-B", "/tmp/build", "-DWAY=package")
-    system.run("cmake", "--build", "/tmp/build", "--target", "fixture")
+        (system.root / "tmp/readme.cc").write_text(readme_program(endpoint))
+        flags = system.run("pkg-config", "--cflags", "--libs", "quorate").split()
+        system.run(NEW_COMPILER, "-std=c++23", "/tmp/readme.cc", "-o", "/tmp/readme", *flags)
+        answer = system.run("/tmp/readme")
+    expect(answer == README_OUTPUT, f"the README's program printed {answer!r}")
+    cmake = "/opt/cmake/bin/cmake"
+    system.run(cmake, "-S", "/tmp", "-B", "/tmp/build", "-DWAY=package", f"-DCMAKE_CXX_COMPILER={NEW_COMPILER}")
+    system.run(cmake, "--build", "/tmp/build", "--target", "fixture")
     system.run("/tmp/build/fixture")
 
 
@@ -191,6 +246,7 @@ def main():
         expect(os.geteuid() == 0, "chroot needs root, so run this command with sudo")
         expect(not archive or archive.is_file(), f"the archive {archive} does not exist")
         expect(platform.machine() == "x86_64", "the emulated machine needs packages for x86-64")
+        expect(shutil.which("micromamba"), "micromamba must be on PATH to install GCC 16 in the minimal system")
         tools = ["lintian", "qemu-system-x86_64", "mkfs.ext4"] + ([] if archive else ["debootstrap"])
         missing = [tool for tool in tools if not shutil.which(tool)]
         expect(not missing, f"{', '.join(missing)} not found: see the group machines in tools/scripts/dependencies.txt")

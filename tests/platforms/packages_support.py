@@ -2,6 +2,7 @@
 
 import os
 import platform
+import re
 import shutil
 import subprocess
 import sys
@@ -13,17 +14,23 @@ from cluster import ClusterError, free_ports, wait_until  # noqa: E402
 from manual import code_blocks  # noqa: E402
 
 __all__ = [
+    "README_OUTPUT",
     "ROOT",
     "ClusterError",
     "Failure",
     "System",
     "code_blocks",
+    "create_conda_environment",
     "expect",
     "free_ports",
+    "readme_program",
     "run",
     "step",
     "wait_until",
 ]
+
+README_ENDPOINT = "127.0.0.1:7001"
+README_OUTPUT = "green from node 1\n"
 
 
 class Failure(Exception):
@@ -46,6 +53,19 @@ def run(*command):
     )
     expect(done.returncode == 0, f"{' '.join(map(str, command))} exited with {done.returncode}:\n{done.stdout}")
     return done.stdout
+
+
+def readme_program(endpoint: str) -> str:
+    """Returns the source of the README's program, with another address."""
+    source: str = re.findall(r"(?ms)^```cpp\n(.*?)^```", (ROOT / "README.md").read_text("utf-8"))[0]
+    expect(README_ENDPOINT in source, f"the README's program no longer connects to {README_ENDPOINT}")
+    return source.replace(README_ENDPOINT, endpoint)
+
+
+def create_conda_environment(root: Path, prefix: str, *packages: str) -> None:
+    """Installs packages of conda-forge at this absolute path of the system in `root`."""
+    create = "micromamba create --yes --quiet --override-channels --channel conda-forge --always-copy"
+    run(*create.split(), "--prefix", root / prefix.lstrip("/"), "--relocate-prefix", prefix, *packages)
 
 
 class System:

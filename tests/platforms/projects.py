@@ -17,7 +17,7 @@ import subprocess
 import sys
 from pathlib import Path
 
-from packages_support import ROOT, Failure, expect, run, step
+from packages_support import README_OUTPUT, ROOT, Failure, expect, readme_program, run, step
 
 sys.path.insert(0, str(ROOT / "jepsen"))
 from cluster import Cluster  # noqa: E402
@@ -25,10 +25,10 @@ from cluster import Cluster  # noqa: E402
 WORK = ROOT / "build/projects"
 ENVIRONMENT = WORK / "environment"
 PROGRAM = WORK / "readme.cc"
-README_ENDPOINT = "127.0.0.1:7001"
-README_OUTPUT = "green from node 1\n"
 # These have the versions of environment.yml, and gRPC the latest that fits them.
-PINNED_PACKAGES = ("cpp-expected", "libboost-devel", "libprotobuf", "openssl", "zlib")
+PINNED_PACKAGES = ("libboost-devel", "libprotobuf", "openssl", "zlib")
+# The programs load the C++ runtime from the environment too.
+RUNTIME = "libstdcxx>=16"
 
 
 def create_environment() -> None:
@@ -36,13 +36,7 @@ def create_environment() -> None:
     expect(tool, "micromamba, mamba or conda must be on PATH")
     pins = re.findall(rf"(?m)^ *- ((?:{'|'.join(PINNED_PACKAGES)})=\S+)", (ROOT / "environment.yml").read_text("utf-8"))
     options = "create --yes --quiet --override-channels --channel conda-forge --prefix"
-    run(tool, *options.split(), ENVIRONMENT, *pins, "libgrpc")
-
-
-def write_program(endpoint: str) -> None:
-    source = re.findall(r"(?ms)^```cpp\n(.*?)^```", (ROOT / "README.md").read_text("utf-8"))[0]
-    expect(README_ENDPOINT in source, f"the README's program no longer connects to {README_ENDPOINT}")
-    PROGRAM.write_text(source.replace(README_ENDPOINT, endpoint), "utf-8")
+    run(tool, *options.split(), ENVIRONMENT, *pins, "libgrpc", RUNTIME)
 
 
 def configure_command(name: str, *settings: str) -> list[str]:
@@ -113,7 +107,7 @@ def main() -> None:
         create_environment()
         with Cluster(1) as cluster:
             cluster.wait_ready()
-            write_program(cluster.endpoints())
+            PROGRAM.write_text(readme_program(cluster.endpoints()), "utf-8")
             check()
     except Failure as failure:
         sys.exit(f"projects: {failure}\nThe projects are kept in {WORK}.")

@@ -53,6 +53,8 @@ def build_previous_release() -> None:
     with tempfile.TemporaryDirectory(dir=PREVIOUS) as source:
         archive = subprocess.check_output(["git", "archive", COMMIT], cwd=ROOT)
         subprocess.run(["tar", "-x"], input=archive, cwd=source, check=True)
+        # That release may need libraries that this one does not, so its own script installs them.
+        subprocess.run(["bash", "-c", "source ./run help >/dev/null; require build", "./run"], cwd=source, check=True)
         subprocess.run(["cmake", "--preset", "release"], cwd=source, check=True)
         jobs = min(4, len(os.sched_getaffinity(0)))
         subprocess.run(["ninja", "-C", "build/release", f"-j{jobs}", *PROGRAMS], cwd=source, check=True)

@@ -1,5 +1,5 @@
 # A project around the README's program, for ../projects.py. It finds its own dependencies before it adds Quorate.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 4.4)
 project(service LANGUAGES CXX)
 
 if(OWN_LIBRARIES)
