@@ -1,5 +1,6 @@
 #!/usr/bin/env python3
-"""Checks that the compiler rejects uses of the C++ API that would do something else than they say."""
+"""Checks that the compiler rejects uses of the C++ API that would do something else than they say, and warns of
+discarded results."""
 
 import os
 import re
@@ -10,12 +11,12 @@ from pathlib import Path
 
 INCLUDE = Path(__file__).resolve().parents[2] / "client/include"
 COMPILER = Path(shutil.which(os.environ.get("CXX", "c++")) or "c++")
-# Users' programs may use the system's older compilers, which find only the system's libraries.
-HAS_SYSTEM_LIBRARIES = all(Path("/usr/include", header).exists() for header in ("boost/asio.hpp", "tl/expected.hpp"))
-OTHERS = ("g++-12", "clang++") if HAS_SYSTEM_LIBRARIES else ()
+# The system's Clang finds only the system's libraries.
+OTHERS = ("clang++-22",) if Path("/usr/include/boost/asio.hpp").exists() else ()
 COMPILERS = sorted({COMPILER, *map(Path, filter(None, map(shutil.which, OTHERS)))})
 PARAMETERS = "Client& client, Txn& txn, SnapshotReader& snapshot, std::string text, std::string_view view"
 PRELUDE = """#include <quorate/client.h>
+#include <tuple>
 using namespace quorate;
 struct Convertible { operator std::string_view(); operator std::string(); };
 struct AnyType { template <typename T> operator T() const; };
@@ -23,6 +24,16 @@ void done(Result<WriteReply>);
 #line 1
 """
 ERROR = re.compile(r"^<stdin>:(\d+):\d+: error", re.MULTILINE)
+DISCARDED = (
+    'client.CompareAndSet("k", Absent{}, "v")',
+    "client.Transact([](Txn&) {})",
+    'client.Put("k", "v")',
+    'client.AcquireLock("k")',
+    "[]() -> Result<void> { return {}; }()",
+)
+HANDLED = tuple(
+    use.replace("$", call) for call in DISCARDED for use in ("std::ignore = $", "$.value()", "if ($) return")
+)
 
 ONE_STRING = (
     'client.DeleteAll({"cache/"})',
@@ -92,11 +103,11 @@ CORRECT = (
 )
 
 
-def diagnose(compiler: Path, statements: tuple[str, ...]) -> dict[str, str]:
+def diagnose(compiler: Path, statements: tuple[str, ...], warnings: str) -> dict[str, str]:
     """Returns the compiler's errors and their notes for each statement that it rejects."""
     source = PRELUDE + "".join(f"void F{at}({PARAMETERS}) {{ {text}; }}\n" for at, text in enumerate(statements))
     limit = ["-ferror-limit=0"] if "clang" in compiler.resolve().name else []
-    command = [str(compiler), "-std=c++20", "-fsyntax-only", "-w", *limit, f"-I{INCLUDE}", "-x", "c++", "-"]
+    command = [str(compiler), "-std=c++23", "-fsyntax-only", warnings, *limit, f"-I{INCLUDE}", "-x", "c++", "-"]
     output = subprocess.run(command, input=source, capture_output=True, text=True, check=False).stderr
     _, *parts = ERROR.split(output)
     errors: dict[str, str] = {}
@@ -110,10 +121,17 @@ class Misuse(unittest.TestCase):
     def test_exactly_the_misuses_are_rejected(self) -> None:
         for compiler in COMPILERS:
             with self.subTest(compiler=compiler.name):
-                errors = diagnose(compiler, ONE_STRING + OTHER_MISUSE + NULLS + CORRECT)
+                errors = diagnose(compiler, ONE_STRING + OTHER_MISUSE + NULLS + CORRECT, "-w")
                 self.assertEqual(set(errors), {*ONE_STRING, *OTHER_MISUSE, *NULLS}, errors)
                 self.assertEqual([text for text in ONE_STRING if "Range::Prefix" not in errors[text]], [])
                 self.assertEqual([text for text in NULLS if "are strings" not in errors[text]], [])
+
+    def test_a_discarded_result_warns(self) -> None:
+        for compiler in COMPILERS:
+            with self.subTest(compiler=compiler.name):
+                errors = diagnose(compiler, DISCARDED + HANDLED, "-Werror")
+                self.assertEqual(set(errors), set(DISCARDED), errors)
+                self.assertEqual([text for text in DISCARDED if "unused-" not in errors[text]], [])
 
 
 if __name__ == "__main__":

@@ -10,7 +10,7 @@ ROOT = Path(__file__).resolve().parents[2]
 TOOLS = "awk basename bash cat cksum cp cut dirname env grep mkdir mktemp paste readlink rm sed tail tee touch tr true uname"
 HEADERS = (
     "google/protobuf/arena.h boost/asio.hpp rocksdb/db.h openssl/ssl.h prometheus/registry.h spdlog/spdlog.h CLI/CLI.hpp "
-    "nlohmann/json.hpp tl/expected.hpp nghttp2/nghttp2.h lz4.h crypt.h gtest/gtest.h"
+    "nlohmann/json.hpp nghttp2/nghttp2.h lz4.h crypt.h gtest/gtest.h"
 )
 CMAKE = r"""
 [ "$1" != --version ] || { echo "cmake version ${CMAKE_VERSION:-4.4.0}"; exit; }
@@ -220,11 +220,11 @@ class Dependencies(Machine):
         self.assertIn("apt-get install libnghttp2-dev\n", self.shell(f"{CLUSTER} --etcd", 1))
 
     def test_only_missing_dependencies_are_named(self):
-        self.remove("rocksdb/db.h", "tl/expected.hpp")
+        self.remove("rocksdb/db.h", "CLI/CLI.hpp")
         output = self.shell(CLUSTER, 1, CMAKE_VERSION="4.3.9")
-        self.assertIn("missing dependencies: CMake 4.4 or later, RocksDB, tl::expected\n", output)
-        self.assertIn("apt-get install cmake librocksdb-dev libexpected-dev\n", output)
-        self.assertIn("dnf install cmake rocksdb-devel expected-devel\n", output)
+        self.assertIn("missing dependencies: CMake 4.4 or later, RocksDB, CLI11\n", output)
+        self.assertIn("apt-get install cmake librocksdb-dev libcli11-dev\n", output)
+        self.assertIn("dnf install cmake rocksdb-devel cli11-devel\n", output)
         self.assertIn("micromamba", output)
 
     def test_a_prefix_for_cmake_is_searched(self):
