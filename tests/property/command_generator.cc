@@ -440,6 +440,11 @@ void CommandGenerator::AddSession(wire::Command& command) {
   ref.set_reports_received(OneIn(2));
   if (!OneIn(10)) command.set_user(session->second.user);
   ref.set_guard_key(GuardKey(ref.id()));
+  // The writes of a session take turns: no revision, the key's own, and an outdated one.
+  const auto guard = model_.keys().find(ref.guard_key());
+  if (guard != model_.keys().end() && ref.seq() % 3 != 1) {
+    ref.set_guard_revision(guard->second.head.mod_index - (ref.seq() % 3 == 0 ? 1 : 0));
+  }
 }
 
 void CommandGenerator::AddOpening(wire::Command& command) {

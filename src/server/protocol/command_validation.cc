@@ -316,6 +316,9 @@ Validation<wire::Error> Validate(const wire::SessionRef& session) {
         std::format("acked_below {} is greater than seq {}, so the result is already acknowledged",
                     session.acked_below(), session.seq()));
   }
+  if (session.guard_revision() != 0 && session.guard_key().empty()) {
+    return Invalid("guard_revision is set, but there is no guard_key");
+  }
   return ValidateSize("guard key", session.guard_key().size(), wire::kMaxKeyBytes);
 }
 

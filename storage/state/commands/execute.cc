@@ -346,6 +346,11 @@ bool IsGuarded(const wire::Command& command, Features features) {
   return !command.session().guard_key().empty() && features.Has(feature::kGuardedWrites);
 }
 
+bool PassesGuard(const wire::SessionRef& session, const RecordHead& guard, Features features) {
+  const bool is_fenced = session.guard_revision() != 0 && features.Has(feature::kGuardRevisions);
+  return guard.owner == session.id() && (!is_fenced || guard.mod_index == session.guard_revision());
+}
+
 // The outcome does not show whether the guard key is absent or belongs to another session.
 Status ExecuteGuarded(const wire::Command& command, const MutationContext& context,
                       const Beside& beside, const AccessPolicy* access, Applied& applied) {
@@ -360,7 +365,9 @@ Status ExecuteGuarded(const wire::Command& command, const MutationContext& conte
     });
     if (!found) return Forward(found);
     const std::optional<SharedRecord>& guard = *found;
-    if (!guard || guard->head.owner != session.id()) applied.outcome = Outcome::kLockLost;
+    if (!guard || !PassesGuard(session, guard->head, context.features)) {
+      applied.outcome = Outcome::kLockLost;
+    }
     return {};
   }));
   if (applied.outcome != Outcome::kDone) return {};

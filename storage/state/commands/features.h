@@ -46,6 +46,7 @@ inline constexpr std::uint32_t kLargeDeletes = 24;
 inline constexpr std::uint32_t kWriteRuns = 24;    // Command.in_run
 inline constexpr std::uint32_t kSentBackups = 24;  // UpdateBackups.sent_at_us
 inline constexpr std::uint32_t kRowBackups = 24;   // backups hold rows instead of RocksDB's files
+inline constexpr std::uint32_t kGuardRevisions = 24;  // SessionRef.guard_revision
 }  // namespace feature
 
 // The features that every member supports, according to the last applied configuration. All nodes

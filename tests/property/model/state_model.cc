@@ -35,6 +35,7 @@ constexpr std::uint32_t kOneTransactionVersion = 23;
 constexpr std::uint32_t kCommitKeyVersion = 23;
 constexpr std::uint32_t kDigestsVersion = 24;
 constexpr std::uint32_t kLargeDeletesVersion = 24;
+constexpr std::uint32_t kGuardRevisionVersion = 24;
 constexpr std::uint32_t kWriteRunsVersion = 24;
 constexpr std::uint32_t kSentBackupsVersion = 24;
 constexpr std::size_t kTokenBytes = 16;
@@ -337,7 +338,12 @@ bool StateModel::PassesGuard(const wire::Command& command, Applied& answer) {
     Reject(answer, Outcome::kDeferred, 1);
     return false;
   }
-  if (keys_.contains(key) && keys_.at(key).head.owner == command.session().id()) return true;
+  const std::uint64_t revision =
+      feature_version_ >= kGuardRevisionVersion ? command.session().guard_revision() : 0;
+  if (keys_.contains(key) && keys_.at(key).head.owner == command.session().id() &&
+      (revision == 0 || keys_.at(key).head.mod_index == revision)) {
+    return true;
+  }
   Reject(answer, Outcome::kLockLost);
   return false;
 }

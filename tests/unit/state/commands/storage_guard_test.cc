@@ -46,6 +46,25 @@ TEST_F(GuardTest, AKeyThatWasOverwrittenOrTakenDoesNotCount) {
   EXPECT_EQ(Value("n"), "1");
 }
 
+TEST_F(GuardTest, ARevisionTellsTheAcquisitionsOfOneSessionApart) {
+  for (const std::uint32_t version : {feature::kGuardRevisions - 1, feature::kGuardRevisions}) {
+    SetFeatureVersion(version);
+    const std::uint64_t session = Acquire();
+    const std::uint64_t first = db_->applied().index;
+    wire::Command again = Guarded(session, 2, PutCommand("lock", ""), "");
+    again.mutable_put()->set_attach(true);
+    const std::uint64_t second = Apply(again).index;
+    const auto fenced = [&](std::uint64_t seq, std::uint64_t revision) {
+      wire::Command command = Guarded(session, seq, PutCommand("k", "v"));
+      command.mutable_session()->set_guard_revision(revision);
+      return OutcomeOf(command);
+    };
+    EXPECT_EQ(fenced(3, first),
+              version < feature::kGuardRevisions ? Outcome::kDone : Outcome::kLockLost);
+    EXPECT_EQ(fenced(4, second), Outcome::kDone);
+  }
+}
+
 TEST_F(GuardTest, RetriesGetTheOriginalResultAfterARestart) {
   SetFeatureVersion(feature::kGuardedWrites);
   const std::uint64_t session = Acquire();
