@@ -27,7 +27,7 @@ add_subdirectory(tls)
 add_library(quorate_client STATIC
   bulk_client.cc client.cc client_history.cc member_client.cc tool_calls.cc
   call/call_reporter.cc call/call_trace.cc call/cancellation.cc call/commands.cc call/loop_handle.cc call/owning_process.cc call/session.cc
-  call/strand.cc call/watch_state.cc call/write_scope.cc
+  call/session_share.cc call/stop_signal.cc call/strand.cc call/watch_state.cc call/write_scope.cc
   call/call_group.cc call/callback_gate.cc call/pending_releases.cc call/plain_transaction.cc
   core/call_errors.cc core/call_scheduler.cc core/consistency_tracker.cc core/core.cc core/release_finisher.cc
   core/attempt.cc core/attempt_planner.cc core/node_chooser.cc core/node_evidence.cc core/read_racer.cc core/read_steps.cc
@@ -38,7 +38,7 @@ add_library(quorate_client STATIC
   operations/access.cc operations/administration.cc operations/make_call.cc operations/members.cc
   operations/history.cc operations/leases.cc operations/range_transaction.cc operations/sessions.cc operations/writes.cc
   recipes/blocking.cc recipes/key_ranges.cc recipes/lease_keeper.cc recipes/snapshot.cc recipes/transact.cc recipes/txn_attempt.cc
-  recipes/ttl_reads.cc
+  recipes/lock_shares.cc recipes/stop_wait.cc recipes/ttl_reads.cc
   recipes/election.cc recipes/key_follower.cc recipes/lock.cc recipes/lock_errors.cc recipes/lock_keys.cc
   recipes/lock_monitor.cc recipes/lock_queue.cc recipes/mirror.cc recipes/mirror_wait.cc recipes/update.cc recipes/watch.cc
   recipes/delete_all.cc recipes/next_page.cc recipes/operation_report.cc recipes/scan_progress.cc recipes/whole_range.cc

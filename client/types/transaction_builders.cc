@@ -40,7 +40,7 @@ RangeTransaction& RangeTransaction::When(RangeCompare compare) {
   return *this;
 }
 
-// If these two are inlined, GCC 12 wrongly warns that the moved variant may be uninitialized.
+// If these two are inlined, GCC may wrongly warn that the moved variant may be uninitialized.
 [[gnu::noinline]] RangeTransaction& RangeTransaction::Then(RangeOperation step) {
   then.push_back(std::move(step));
   return *this;

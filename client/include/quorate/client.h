@@ -42,6 +42,8 @@
 // - No call throws, but for the one misuse named below, and exceptions from its own callbacks.
 #pragma once
 
+#include "quorate/toolchain.h"  // first, so that an old compiler reports only this header's error
+
 #include <boost/asio/io_context.hpp>
 #include <boost/version.hpp>
 #include <chrono>

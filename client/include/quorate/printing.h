@@ -4,6 +4,10 @@
 // operator<< or std::formatter for one of the types takes precedence.
 #pragma once
 
+// clang-format off
+#include "quorate/toolchain.h"  // first, so that an old compiler reports only its error
+// clang-format on
+
 #include <concepts>
 #include <cstdint>
 #include <format>

@@ -1,6 +1,8 @@
 // How a call ends: a value, or an Error that says whether the call can have had any effect.
 #pragma once
 
+#include "quorate/toolchain.h"  // first, so that an old compiler reports only this header's error
+
 #include <chrono>
 #include <cstdint>
 #include <expected>

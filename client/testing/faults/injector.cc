@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/common/timed_wait.h"
 #include "client/testing/faults/notation.h"
 
 namespace quorate::testing::internal {
@@ -77,7 +78,7 @@ bool Injector::Sleep(Clock::duration time) {
   constexpr std::chrono::milliseconds kWorkBetweenSleeps{50};
   std::unique_lock lock(mutex_);
   ExcuseWaitOf(time + kWorkBetweenSleeps);
-  return !changed_.wait_for(lock, time, [this] { return stopped_; });
+  return !WaitFor(changed_, lock, time, [this] { return stopped_; });
 }
 
 // All calls.
@@ -292,7 +293,7 @@ void Injector::RunPause(const Holder& holder, const CallText& text, const Fault&
 void Injector::AwaitLaterWrites(std::uint32_t variant) {
   std::unique_lock lock(mutex_);
   const std::uint64_t turn = ended_writes_ + 1 + variant % 3;
-  changed_.wait_for(lock, kMaxLateness, [&] { return stopped_ || ended_writes_ >= turn; });
+  WaitFor(changed_, lock, kMaxLateness, [&] { return stopped_ || ended_writes_ >= turn; });
 }
 
 bool Injector::EndWrite(const ActiveCall& call, const WriteCall& write,

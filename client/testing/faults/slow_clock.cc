@@ -1,6 +1,7 @@
 #include "client/testing/faults/slow_clock.h"
 
 #include "client/common/signals.h"
+#include "client/common/timed_wait.h"
 
 namespace quorate::testing::internal {
 
@@ -34,7 +35,7 @@ void SlowClock::AfterWrite() {
 void SlowClock::Run() {
   constexpr std::chrono::milliseconds kQuietTime{50};  // A burst of writes needs only one thaw.
   std::unique_lock lock(mutex_);
-  while (!changed_.wait_for(lock, kQuietTime, [this] { return stopped_; })) {
+  while (!WaitFor(changed_, lock, kQuietTime, [this] { return stopped_; })) {
     const Clock::time_point now = Clock::now();
     SetFrozen(now < pause_ends_ && open_writes_ == 0 && now >= last_write_ + kQuietTime);
   }

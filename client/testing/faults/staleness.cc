@@ -5,6 +5,7 @@
 
 #include "client/common/fnv.h"
 #include "client/common/signals.h"
+#include "client/common/timed_wait.h"
 
 namespace quorate::testing::internal {
 namespace {
@@ -48,7 +49,7 @@ void Staleness::AnchorDuringLongWrites() {
   std::unique_lock lock(mutex_);
   while (true) {
     changed_.wait(lock, [this] { return stopped_ || !open_writes_.empty(); });
-    if (changed_.wait_for(lock, kInterval, [this] { return stopped_; })) return;
+    if (WaitFor(changed_, lock, kInterval, [this] { return stopped_; })) return;
     const Clock::time_point now = Clock::now();
     open_writes_.erase(open_writes_.begin(), open_writes_.lower_bound(now - kLongestWrite));
     if (open_writes_.empty() || now - *open_writes_.begin() < kInterval) continue;

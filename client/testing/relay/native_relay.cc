@@ -10,6 +10,7 @@
 #include <set>
 #include <utility>
 
+#include "client/common/timed_wait.h"
 #include "client/proto/frame.h"
 #include "client/proto/freshness.h"
 #include "client/testing/faults/notation.h"
@@ -105,7 +106,7 @@ class NativeConnection {
     held_requests_.clear();
     // A node drops the queued writes of a closed connection.
     std::unique_lock lock(mutex_);
-    write_ended_.wait_for(lock, std::chrono::seconds(1), [this] { return open_writes_ == 0; });
+    WaitFor(write_ended_, lock, std::chrono::seconds(1), [this] { return open_writes_ == 0; });
     link_.Break();
   }
 

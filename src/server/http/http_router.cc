@@ -3,6 +3,7 @@
 #include <boost/asio/ip/host_name.hpp>
 #include <boost/asio/post.hpp>
 #include <chrono>
+#include <format>
 #include <set>
 #include <utility>
 
@@ -295,7 +296,7 @@ HttpReply HttpRouter::ServeDocument(std::string_view path, const std::string& us
     return {200, "application/json", *std::move(document)};
   }
   return {.status = 404,
-          .body = fmt::format("not found. Available paths: /metrics /healthz /readyz /cluster {}\n",
+          .body = std::format("not found. Available paths: /metrics /healthz /readyz /cluster {}\n",
                               Monitor::kDocuments)};
 }
 
