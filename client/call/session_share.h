@@ -29,6 +29,8 @@ struct SessionShare {
 
   const std::shared_ptr<SessionState> session;  // not a handle
   const CleanUp clean_up;
+  // The loop sets these two when a reply arrives, because the caller may no longer be waiting.
+  std::atomic<bool> has_written{false};
   // The index of the transaction that has acquired the lock, or 0.
   std::atomic<std::uint64_t> fencing_token{0};
   // An elected leader may have written its second key.

@@ -152,6 +152,10 @@ WriteScope ScopeOf(const Call& call) {
                              : builder.AddUse(write_scope::kSession, session->id);
   } else if (session != nullptr && session->guarded) {
     builder.AddKey(session->guard_key);  // the release of a lock
+    // Like the closing of a session, the program's own release follows its earlier writes.
+    if (session->share != nullptr && !call.persistent) {
+      builder.AddAllUses(write_scope::kSession, session->id);
+    }
   }
   WriteKind& kind = builder.scope.kind;
   kind.operation = call.operation.name;

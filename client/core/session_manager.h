@@ -47,6 +47,8 @@ class SessionManager {
   void OnAttemptRefused(const Call& call, const Error& refusal);
   void OnCallFailed(Call& call, const Error& error);
 
+  // Records what a share's clean-up must delete.
+  static void OnTransactionExecuted(const Call& call, const TransactionReply& reply);
   // A write in a session's sequence has received a result of this size.
   void OnResult(const Call& call, std::size_t bytes);
   // The state machine has rejected the write, because it cannot cache a further result.

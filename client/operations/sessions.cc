@@ -4,6 +4,7 @@
 #include <chrono>
 #include <cstdint>
 #include <optional>
+#include <stop_token>
 #include <string>
 #include <utility>
 
@@ -40,6 +41,16 @@ std::string EncodeCloseSession(const internal::SessionState& session) {
        {CloseSession::kIncarnationFieldNumber, internal::Fixed64{session.incarnation}}});
 }
 
+// The holder's work must stop before another client can take over. The call that closes the session
+// may have one of these tokens as its cancellation, and must not cancel itself.
+void StopTokens(internal::Call& close, const Cancellation& cancellation) {
+  if (IsInherited(*close.write.session)) return;
+  const std::stop_token cancelled = cancellation.stop_token();
+  const bool was_cancelled = cancelled.stop_requested();
+  close.write.session->stop->StopAll();
+  if (!was_cancelled && cancelled.stop_requested()) close.cancellation = nullptr;
+}
+
 // A generator with a seed would repeat its tokens after a fork.
 std::string NewOpeningToken() {
   return tls::RandomBytes(wire::kOpeningTokenBytes);
@@ -69,8 +80,7 @@ internal::CallPtr AsyncCalls::MakeCloseSession(const Session& session, const Cal
   call->write.session = StateOf(session);
   if (call->write.session) {
     call->request = internal::WriteRequest{.command = EncodeCloseSession(*call->write.session)};
-    // The holder's work must stop before another client can take over.
-    if (!IsInherited(*call->write.session)) call->write.session->stop->StopAll();
+    StopTokens(*call, o.cancellation);
   } else {
     Reject(*call, internal::Invalid("there is no session to close"));
   }

@@ -51,8 +51,9 @@ Session ShareForHolder(const Session& session, std::string lock, Callback<void()
 
 Session ShareForWaiter(const Session& session, const LockQueue& queue) {
   std::string command = EncodeRangeTransaction(ToRangeTransaction(queue.Remove())).value_or("");
-  return ShareSession(
-      session, [command = std::move(command)](const SessionShare& /*share*/) { return command; });
+  return ShareSession(session, [command = std::move(command)](const SessionShare& share) {
+    return share.has_written ? command : std::string();
+  });
 }
 
 }  // namespace quorate::internal

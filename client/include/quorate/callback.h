@@ -16,6 +16,9 @@ class Callback;
 // A std::function that also accepts move-only functions, such as a lambda that owns a unique_ptr or
 // a promise. It stays copyable, and so do the options that contain it: the copies share a move-only
 // function, and each has its own copy of any other.
+//
+// A container of move-only values claims to be copyable. Wrap a lambda that owns one in a
+// std::move_only_function.
 template <typename R, typename... Args>
 class Callback<R(Args...)> : public std::function<R(Args...)> {
  public:
@@ -27,6 +30,15 @@ class Callback<R(Args...)> : public std::function<R(Args...)> {
              std::is_constructible_v<Stored, Function>)
   Callback(Function&& function) : Base(MakeCopyable<Stored>(std::forward<Function>(function))) {}
   // NOLINTEND(google-explicit-constructor,bugprone-forwarding-reference-overload)
+
+  // A std::function that is copied from an empty Callback is not empty itself, so a program may
+  // call it. Without a result, that call does nothing.
+  R operator()(Args... args) const {
+    if constexpr (std::is_void_v<R>) {
+      if (!*this) return;
+    }
+    return Base::operator()(std::forward<Args>(args)...);
+  }
 
  private:
   using Base = std::function<R(Args...)>;

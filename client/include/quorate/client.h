@@ -6,13 +6,17 @@
 //   auto got = client.Get("colour", {.level = quorate::StaleBy(200ms), .timeout = 50ms});
 //   if (got && got->found) std::cout << got->value << " at index " << got->revision << '\n';
 //
-// The other headers: level.h (how fresh a read must be), token.h (what a client has seen),
-// options.h, cancellation.h, read.h and write.h (what calls take and answer), certificate.h, session.h (exactly
-// once), lock.h, election.h, update.h, watch.h, history.h and snapshot.h (reading the past),
-// range_transaction.h, transact.h (serializable transactions), lease.h,
-// explanation.h (why a read was answered so), status.h (nodes, snapshots),
-// members.h (who takes part), access.h (who may do what), administration.h (revoking sessions,
-// verifying replicas), result.h (errors), printing.h (streams and std::format), version.h.
+// The other headers:
+//   options.h, cancellation.h, callback.h    the options of a client and of its calls
+//   read.h, write.h, result.h                arguments, replies and errors
+//   level.h, token.h, certificate.h          how fresh a read must be, and the proof that it was
+//   range_transaction.h, transact.h          transactions
+//   update.h                                 read-modify-write of one key
+//   session.h, lease.h, lock.h, election.h   exactly-once writes, and keys with an owner
+//   watch.h, history.h, snapshot.h           changes, and earlier states
+//   status.h, members.h, administration.h    operating a cluster
+//   access.h                                 users and roles
+//   explanation.h, printing.h, version.h     diagnostics
 //
 // Every call also comes as Async... (async_calls.h), with any Asio completion token of signature
 // void(Result<T>): a callback, boost::asio::use_future, boost::asio::use_awaitable. Options may be
@@ -89,10 +93,10 @@ namespace internal {
 class ToolCalls;
 }  // namespace internal
 
-// Thread-safe, except for destruction. Handlers run on the loop's thread, or on their associated
-// executor if they have one; those that take long hold up everything else on the loop. What a
-// handler throws reaches whoever runs the loop; the owned thread reports it to Observer::on_log and
-// goes on.
+// Thread-safe, except for destruction. Handlers run on the client's loop, or on their associated
+// executor if they have one. A slow handler delays everything else on the loop. An exception from a
+// handler reaches the code that runs the loop. The client's own thread reports it to
+// Observer::on_log, and continues.
 class Client : public AsyncLeaseCalls {
  public:
   // The constructors have Boost's version and some build flags in their names: abi.h says why.
@@ -118,10 +122,15 @@ class Client : public AsyncLeaseCalls {
   // Like Close(), but also ends the callbacks in Options, and the wait has no limit.
   void StopAndWait();
 
-  // The blocking calls. Not from a handler: that would wait for itself, and throws
-  // std::logic_error.
+  // The blocking calls. On the client's loop, a call would wait for itself, so it throws
+  // std::logic_error. Any of them can fail with kDeadline, kCannotConnect, kOverloaded, kDenied,
+  // kCancelled or kClosed, and with kInvalid or kTooLarge for its arguments. Writes are
+  // linearizable, and durable once they succeed. Error::maybe_applied() tells whether a failed one
+  // may take effect.
 
+  // Sets the key. It loses its TTL, lease or session, unless the options give it one.
   Result<WriteReply> Put(StringViewArg key, StringViewArg value, const WriteOptions& o = {});
+  // Deletes the key. It succeeds for an absent key, and WriteReply::found is then Found::kNo.
   Result<WriteReply> Delete(StringViewArg key, const WriteOptions& o = {});
   // Sets the key if the expectation holds; otherwise changes nothing and fails with kCompareFailed.
   Result<WriteReply> CompareAndSet(StringViewArg key, const Expectation& expect,
@@ -129,19 +138,21 @@ class Client : public AsyncLeaseCalls {
   // Adds to a decimal number of 64 bits; an absent key counts as 0. The sum is in the reply.
   // kNotANumber, kOutOfRange: nothing was changed.
   Result<WriteReply> Increment(StringViewArg key, std::int64_t by, const WriteOptions& o = {});
-  // Puts bytes behind the value; an absent key counts as empty. kValueTooLarge: nothing was
-  // changed.
+  // Appends to the value. An absent key counts as empty. kValueTooLarge: nothing was changed.
   Result<WriteReply> Append(StringViewArg key, StringViewArg value,
                             const WriteOptions& o = {});
-  // Gives a key another time to live, as WriteOptions::ttl does, or takes it away: zero. Its value
-  // and revision stay. An absent key: WriteReply::found is Found::kNo.
+  // Sets the key's TTL, or removes it if `ttl` is zero. The value and the revision do not change.
+  // For an absent key, WriteReply::found is Found::kNo.
   Result<WriteReply> Touch(StringViewArg key, std::chrono::milliseconds ttl,
                            const WriteOptions& o = {});
+  // Evaluates the comparisons and executes one branch, atomically. A failed comparison is no error,
+  // so check `succeeded` in the reply.
   Result<TransactionReply> Execute(const Transaction& transaction, const WriteOptions& o = {});
+  // Like Execute(), with ranges of keys and nested transactions.
   Result<RangeTransactionReply> ExecuteRange(const RangeTransaction& transaction,
                                              const WriteOptions& o = {});
-  // One step: deletes the first max_keys (1 to 1,000) keys of the range, atomically, and says where
-  // to go on. Several steps together are not atomic.
+  // Atomically deletes the first `max_keys` (1 to 1,000) keys of the range. The reply names the
+  // first remaining key.
   Result<DeleteRangeReply> DeleteRange(const Range& range, std::uint32_t max_keys,
                                        const WriteOptions& o = {});
   // Deletes the range in one atomic write. kTooLarge: it exceeds about 12 MiB or 37,000 short keys
@@ -171,6 +182,7 @@ class Client : public AsyncLeaseCalls {
                                                    const LeaseKeeperOptions& o = {});
   // Ends the lease and deletes its keys.
   Result<LeaseReply> RevokeLease(std::uint64_t id, const WriteOptions& o = {});
+  // Returns the lease's TTL and its remaining time.
   Result<LeaseDetails> ReadLease(std::uint64_t id, const ReadOptions& o = {});
   // Like ReadLease(), with one page of the lease's keys that follow `after`.
   Result<LeaseDetails> ListLeaseKeys(std::uint64_t id, StringViewArg after = {},
@@ -178,12 +190,13 @@ class Client : public AsyncLeaseCalls {
   // One page of the leases whose ids follow `after`.
   Result<LeasePage> ListLeases(std::uint64_t after = 0, const ReadOptions& o = {});
 
-  // Opens a session, which is kept alive until it is closed or lost, or until its last handle or the
-  // client is gone. kInvalid: the TTL is out of range. kTooMany: there are too many sessions.
+  // Opens a session, which is kept alive until it is closed or lost, or until its last handle or
+  // the client is gone. kInvalid: the TTL is out of range. kTooMany: there are too many sessions.
   [[nodiscard]] Result<Session> OpenSession(const SessionOptions& options = {},
                                             const CallOptions& o = {});
-  // Ends the session, which deletes its keys and releases its locks. For the session() of a lock, it
-  // releases only that lock. kSessionExpired: the session or the lock had already ended.
+  // Ends the session, which deletes its keys and releases its locks. For the session() of a lock,
+  // it releases only that lock. kSessionExpired: the session or the lock had already ended. The
+  // stop tokens are stopped first, even if the call then fails.
   Result<WriteReply> CloseSession(const Session& session, const CallOptions& o = {});
   // Waits in the lock's queue, and acquires it. kCompareFailed: it was still taken after
   // LockOptions::wait. The detail then names the holder, and `have` is its fencing token. After any
@@ -197,8 +210,9 @@ class Client : public AsyncLeaseCalls {
   // Publishes a new value without a new election. kSessionExpired: `leader` no longer leads.
   Result<WriteReply> Proclaim(const ElectedLeader& leader, StringViewArg value,
                               const CallOptions& o = {});
-  // Ends the leadership, and waits until the cluster has recorded that.
+  // Ends the leadership, and waits until the cluster has recorded that, like CloseSession().
   Result<WriteReply> Resign(const ElectedLeader& leader, const CallOptions& o = {});
+  // Reads the current leader. LeaderInfo::found is false while there is none.
   Result<LeaderInfo> Leader(StringViewArg name, const ReadOptions& o = {});
   // Calls `each` with the current leader, and again after each change, until it returns false.
   // Returns the last state. Continues through node failures, compaction and restores, but may then
@@ -207,17 +221,21 @@ class Client : public AsyncLeaseCalls {
                              const Callback<bool(const LeaderInfo&)>& each,
                              const WatchOptions& o = {});
   // Completes when `stop` is stopped, for example because a lock was lost. Any std::stop_token will
-  // do. kClosed: the client was closed first. kCancelled: Asio's cancellation has ended the wait.
+  // do. kClosed: the client was closed, and the token is not that of one of its handles.
+  // kCancelled: Asio's cancellation has ended the wait.
   template <typename CompletionToken>
   auto AsyncWaitForStop(std::stop_token stop, CompletionToken&& token) {
     return Initiate<void>(MakeStopWait(std::move(stop)), std::forward<CompletionToken>(token));
   }
 
+  // Reads the key at ReadOptions::level, which is linearizable by default. An absent key is no
+  // error, so check GetReply::found. kStale, kNotCaughtUp, kNoQuorum: no node could meet the level.
   Result<GetReply> Get(StringViewArg key, const ReadOptions& o = {});
   // Reads all the keys at one index. kInvalid: there are more than 1,000 keys. kTooLarge: they
-  // exceed 63 KiB, or the reply exceeds 1 MiB. Without keys, no node is asked, and the reply has the
-  // position that the client has seen or the level names.
+  // exceed 63 KiB, or the reply exceeds 1 MiB. Without keys, no node is asked, and the reply has
+  // the position that the client has seen or the level names.
   Result<MultiGetReply> MultiGet(KeysArg keys, const ReadOptions& o = {});
+  // Reads the first page of the range, in key order. ScanPage::next is the cursor for the rest.
   Result<ScanPage> Scan(const Range& range, const ScanOptions& o = {});
   // The page after the one that gave `cursor`. kCursorExpired if the cursor is too old or its
   // connection broke.
@@ -225,7 +243,8 @@ class Client : public AsyncLeaseCalls {
   // Every item of the range, in the order of keys, with one page in memory; `each` may take the
   // item, and ends the scan with false. All items are from the state of the first page. If the
   // cursor is lost, the scan continues on any node, provided that the rest of the range has history
-  // or is known to be unchanged. Otherwise it fails with kCursorExpired, or kDiverged after a restore.
+  // or is known to be unchanged. Otherwise it fails with kCursorExpired, or kDiverged after a
+  // restore.
   Result<ScanSummary> ForEach(const Range& range, const Callback<bool(Item&)>& each,
                               const ScanOptions& o = {});
   // The whole range as one page, all at one index and all in memory. Where ForEach() would fail
@@ -248,16 +267,17 @@ class Client : public AsyncLeaseCalls {
   // One page of the retained versions of a key.
   Result<HistoryPage> ListVersions(const VersionQuery& query, const ReadOptions& o = {});
 
-  // What has changed behind WatchOptions::from: waits until something has, or for
-  // WatchOptions::quiet. Go on with `from` = ChangePage::next, on whatever node is there then.
-  // kCompacted: changes are missing; read the range again.
+  // Returns the changes after WatchOptions::from. It waits for one, or for WatchOptions::quiet. To
+  // continue on any node, set `from` to ChangePage::next. kCompacted: changes are missing, so read
+  // the range again.
   Result<ChangePage> NextChanges(const Range& range, const WatchOptions& o = {});
-  // Page after page, in the order of the log, until `each` returns false. Goes on through failures
-  // of nodes and of the cluster; an error, such as kCompacted, means that changes are missing.
-  // kDenied: the password was rejected, or the permission is missing.
+  // Calls `each` with pages of changes, in log order, until it returns false. It continues through
+  // failures of nodes and of the cluster. An error, such as kCompacted, means that changes are
+  // missing. kDenied: the password was rejected, or the permission is missing.
   Result<Token> Watch(const Range& range, const Callback<bool(ChangePage&)>& each,
                       const WatchOptions& o = {});
-  // A copy of the range in this process that follows all changes. Does not wait.
+  // Returns a local copy of the range that follows all changes. It loads in the background, and its
+  // reads fail until then.
   [[nodiscard]] quorate::Mirror Mirror(const Range& range, const MirrorOptions& o = {});
   // Mirror::Wait() and Mirror::WaitFor() for a mirror of this client. Both complete with the result
   // of WaitFor(). A wait does not keep its mirror running: it ends with kClosed when that stops.
@@ -275,7 +295,8 @@ class Client : public AsyncLeaseCalls {
 
   Result<NodeStatus> Status(StringViewArg endpoint, const CallOptions& o = {});
   // What that node has seen lately, as JSON: "history/60", "requests/ID" and so on, the same
-  // documents as at its HTTP port (docs/reference/diagnostics.md). kInvalid names those that there are.
+  // documents as at its HTTP port (docs/reference/diagnostics.md). kInvalid names those that there
+  // are.
   Result<std::string> ReadDiagnostics(StringViewArg endpoint, StringViewArg document,
                                       const CallOptions& o = {});
   // Has CallOptions::node take a snapshot of its state now. Large ones take a while: give it a

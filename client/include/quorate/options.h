@@ -41,7 +41,8 @@ struct CallEvent {
   std::optional<Certificate> certificate{};
 };
 
-// Returns why the text is not a valid W3C traceparent, or null if it is. Calls ignore an invalid one.
+// Returns why the text is not a valid W3C traceparent, or null if it is. Calls ignore an invalid
+// one.
 const char* WhyNoTraceparent(std::string_view text);
 
 // One call as a span of its caller's trace, to be exported with the program's own spans.
@@ -122,8 +123,8 @@ struct Options {
   // whichever node answers. Off: each read stands alone.
   bool session_guarantees = true;
   quorate::Observer observer{};
-  // An alternative to cluster_id: returns whether a node's cluster is the intended one. It is called
-  // on the loop, and must not block. An exception counts as false.
+  // An alternative to cluster_id: returns whether a node's cluster is the intended one. It is
+  // called on the loop, and must not block. An exception counts as false.
   Callback<bool(std::uint64_t cluster_id)> is_cluster{};
   // For services that may start before their store: calls go on dialling until their deadline.
   // Else they end with kCannotConnect after about a tenth of a second, when every endpoint refuses.
@@ -135,8 +136,8 @@ struct Options {
   // Maps an endpoint, or an address that a node advertises, to the host:port to dial instead, such
   // as that of a proxy or a tunnel. TLS still verifies the host of the original address.
   std::map<std::string, std::string> routes{};
-  // The client forwards the requests of unrelated callers, as a proxy does. Nodes then schedule each
-  // write separately, so a write may overtake earlier ones that are still outstanding.
+  // The client forwards the requests of unrelated callers, as a proxy does. Nodes then schedule
+  // each write separately, so a write may overtake earlier ones that are still outstanding.
   bool gateway = false;
   // After a restore from a backup, one read fails with kDiverged and later ones succeed. If this is
   // off, reads fail until Client::Forget().
@@ -185,7 +186,8 @@ struct CallOptions {
   // The caller's name for the request in the nodes' logs; at most 64 bytes, the rest is cut.
   std::string request_id{};
   quorate::Cancellation cancellation{};
-  // TakeStorageSnapshot: accepts a node that has not caught up, instead of failing with kNotCaughtUp.
+  // TakeStorageSnapshot: accepts a node that has not caught up, instead of failing with
+  // kNotCaughtUp.
   bool behind_is_fine = false;
   // ChangeMembers: makes the change even if the new voters have no quorum at present.
   bool force = false;

@@ -45,6 +45,15 @@ struct SessionOptions {
 class Session {
  public:
   Session() = default;
+  Session(const Session&) = default;
+  Session(Session&&) noexcept = default;
+  // The old value ends as in the destructor, which stops the token before it closes the session.
+  Session& operator=(Session other) noexcept {
+    std::swap(state_, other.state_);
+    std::swap(subscription_, other.subscription_);
+    std::swap(of_lock_, other.of_lock_);
+    return *this;
+  }
 
   explicit operator bool() const { return state_ != nullptr; }
   std::uint64_t id() const;  // in the cluster; 0: none
