@@ -33,8 +33,9 @@ struct SessionShare {
   std::atomic<bool> has_written{false};
   // The index of the transaction that has acquired the lock, or 0.
   std::atomic<std::uint64_t> fencing_token{0};
-  // An elected leader may have written its second key.
+  // An elected leader may have written its second key, and the latest index at which it surely has.
   std::atomic<bool> has_proclaimed{false};
+  std::atomic<std::uint64_t> proclaimed_at{0};
 };
 
 // Returns the handle of a new share, which keeps `session` open. Any thread may call it.

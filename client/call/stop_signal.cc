@@ -30,7 +30,6 @@ void StopSignal::Stop() const {
   std::stop_source(source_).request_stop();
 }
 
-// NOLINTNEXTLINE(misc-no-recursion): the tree has three levels
 void StopSignal::StopAll() {
   Followers followers;
   {

@@ -92,9 +92,9 @@ internal::ComposedOperationPtr<ElectedLeader> AsyncCalls::MakeCampaign(
 internal::ComposedOperationPtr<WriteReply> AsyncCalls::MakeProclaim(const ElectedLeader& leader,
                                                                     std::string_view value,
                                                                     const CallOptions& o) {
-  if (const auto& state = StateOf(leader.session()); state != nullptr && state->share != nullptr) {
-    state->share->has_proclaimed = true;
-  }
+  const std::shared_ptr<internal::SessionState>& state = StateOf(leader.session());
+  const auto shared = state != nullptr && state->share != nullptr ? state : nullptr;
+  if (shared != nullptr) shared->share->has_proclaimed = true;
   const Compare held = leader.Held();
   Change put = internal::PutAttached(internal::ProclaimedValueKey(held.key), value);
   internal::CallPtr call =
@@ -110,8 +110,10 @@ internal::ComposedOperationPtr<WriteReply> AsyncCalls::MakeProclaim(const Electe
   deposed.because = ErrorCode::kLockLost;
   if (!leader) Reject(*call, internal::Rejected(deposed));
   return internal::Converted<WriteReply, TransactionReply>(
-      std::move(call), [deposed](TransactionReply& reply) -> Result<WriteReply> {
+      std::move(call),
+      [deposed, weak = std::weak_ptr(shared)](TransactionReply& reply) -> Result<WriteReply> {
         if (!reply.succeeded) return std::unexpected(deposed);
+        if (const auto held_by = weak.lock()) held_by->share->proclaimed_at = reply.write.revision;
         return std::move(reply.write);
       });
 }

@@ -11,8 +11,8 @@ namespace quorate::internal {
 
 namespace {
 
-// A proclaimed value without a lock key belongs to no leader. A holder whose key was deleted
-// therefore removes that value too, unless another candidate leads by then.
+// A holder that has lost its lock still removes the proclaimed value, if that is its own or belongs
+// to no leader.
 std::string EncodeRelease(const std::string& lock, const SessionShare& share) {
   if (share.fencing_token == 0) return {};
   RangeTransaction release;
@@ -20,8 +20,13 @@ std::string EncodeRelease(const std::string& lock, const SessionShare& share) {
       .Then(Change::Delete(lock));
   if (share.has_proclaimed) {
     const Change delete_value = Change::Delete(ProclaimedValueKey(lock));
+    RangeTransaction if_own;
+    if_own.When(RangeCompare::Revision(delete_value.key, Relation::kEqual, share.proclaimed_at))
+        .Then(delete_value);
     RangeTransaction if_vacant;
-    if_vacant.When(RangeCompare::Missing(lock)).Then(delete_value);
+    if_vacant.When(RangeCompare::Missing(lock))
+        .Then(delete_value)
+        .Otherwise(NestedTransaction(std::move(if_own)));
     release.Then(delete_value).Otherwise(NestedTransaction(std::move(if_vacant)));
   }
   return EncodeRangeTransaction(release).value_or("");

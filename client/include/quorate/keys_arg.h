@@ -37,7 +37,7 @@ class KeysArg {
   KeysArg(Iterator first, Iterator last) : keys_(first, last) {}
   template <internal::RangeOfStrings Keys>
     requires(!std::same_as<std::remove_cvref_t<Keys>, std::vector<std::string>>)
-  KeysArg(Keys&& keys) {  // NOLINT(cppcoreguidelines-missing-std-forward): it only iterates
+  KeysArg(Keys&& keys) {
     for (auto&& key : keys) keys_.emplace_back(std::string_view(key));
   }
   // NOLINTEND(google-explicit-constructor,bugprone-forwarding-reference-overload)

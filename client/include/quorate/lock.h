@@ -60,7 +60,8 @@ struct LockOptions {
   // The lock uses this session instead of opening its own, so it ends together with the session's
   // other keys and locks. Releasing or losing the lock leaves those as they are. The lock keeps the
   // session open. kInvalid: the session is ordered, or is that of a lock. kSessionExpired: it ended
-  // before the lock was acquired.
+  // before the lock was acquired. During an upgrade, writes through the lock's session() and
+  // Proclaim() fail with kUnsupported until the cluster has this release's feature version.
   quorate::Session session{};
 
   LockOptions& Wait(std::chrono::milliseconds value) { return wait = value, *this; }
