@@ -20,8 +20,7 @@ int main(int argc, char** argv) {
 
   std::mutex mutex;
   std::condition_variable updated;
-  // The list is empty after a full load, which also follows a compaction. The callback therefore
-  // only wakes the service, which reads the mirror.
+  // The callback must not block, so it only wakes the service, which reads the mirror.
   const auto on_change = [&](const std::vector<quorate::KeyChange>& /*changes*/) {
     const std::lock_guard lock(mutex);
     updated.notify_all();
@@ -32,17 +31,20 @@ int main(int argc, char** argv) {
     std::cerr << configuration.Trouble() << '\n';
     return examples::kGaveUp;
   }
-  // Reads are served from local memory.
-  std::cout << "initial value: " << configuration.Get("service/colour")->value << '\n';
+  // Reads are served from local memory. This one accepts any age, so it cannot fail after the load.
+  const auto read_colour = [&] {
+    const auto read = configuration.Read("service/colour", quorate::kWaitForever);
+    return read.value().value_or(quorate::Item());
+  };
+  std::cout << "initial value: " << read_colour().value << '\n';
 
   if (const auto put = client.Put("service/colour", "blue"); !put)
     return examples::GiveUp(put.error());
-  const auto is_blue = [&] { return configuration.Get("service/colour")->value == "blue"; };
+  const auto is_blue = [&] { return read_colour().value == "blue"; };
   if (std::unique_lock lock(mutex); !updated.wait_for(lock, seconds(5), is_blue))
     return examples::kGaveUp;
-  std::cout << "service/colour is blue since index "
-            << configuration.Get("service/colour")->revision << '\n';
-  // Unlike Get(), Read() fails if the copy may be too old.
+  std::cout << "service/colour is blue since index " << read_colour().revision << '\n';
+  // With a bound, a read fails if the copy may be too old.
   const auto colour = configuration.Read("service/colour", std::chrono::minutes(1));
   if (!colour) return examples::GiveUp(colour.error());
   const auto age = configuration.Age();

@@ -101,7 +101,8 @@ void ClaimAndCrash(quorate::Client& client) {
 // A mirror is a local copy, so polling it costs the cluster nothing.
 void AwaitCompletion(quorate::Client& client) {
   const quorate::Mirror done = client.Mirror(Range::Prefix(kDone));
-  while (done.size() < kJobs) std::this_thread::sleep_for(kPause);
+  done.Wait(quorate::kWaitForever);
+  while (Checked(done.Count(quorate::kWaitForever)) < kJobs) std::this_thread::sleep_for(kPause);
 }
 
 // Separate reads of one snapshot agree with each other, even while the workers run.

@@ -49,11 +49,13 @@ class Follower {
 
   // Records the contents of a loaded Mirror as a read.
   void RecordCopy() {
-    if (!mirror_ || !mirror_->at()) return;
+    if (!mirror_) return;
+    const Result<std::vector<Item>> items = mirror_->ReadAll(kWaitForever);
+    if (!items) return;
     Operation read = worker_.Begin("read", "");
     read["level"] = "eventual";
     read["result"] = Operation::object();
-    for (const Item& item : mirror_->Items()) read["result"][item.key] = Unpadded(item.value);
+    for (const Item& item : *items) read["result"][item.key] = Unpadded(item.value);
     worker_.SucceedAt(std::move(read), position());
   }
 
@@ -80,8 +82,9 @@ class Follower {
     recorded_ = received_ = index;
   }
 
+  // The differences of a reload omit the writes that were overwritten, so it counts as a read.
   void OnMirrorChange(const std::vector<KeyChange>& changes) {
-    if (changes.empty()) {
+    if (changes.empty() || changes.front().from_reload) {
       SkipTo(position());
       return RecordCopy();
     }

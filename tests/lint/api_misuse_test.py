@@ -65,7 +65,7 @@ TAKE_TEXT = (
     *(f"client.{call}" for call in ("Increment($, 1)", "Touch($, {})", "Update($, {})", "AcquireLock($)")),
     *(f"client.{call}" for call in ('Campaign("e", $)', "Proclaim({}, $)", "Leader($)", "Observe($, {})")),
     *(f"client.{call}" for call in ("ListLeaseKeys(1, $)", "Status($)", 'CompareAndSet("k", Absent{}, $)')),
-    *(f"client.{call}" for call in ("Mirror({}).Get($)", "Mirror({}).Read($, {})")),
+    "client.Mirror({}).Read($, {})",
     *(f"client.Async{call}, done)" for call in ('Put("k", $', 'Put("k", $, {}', 'Append("k", $', "Delete($")),
     *(f"txn.{call}" for call in ('Put("k", $)', "Get($)", "Delete($)", "Increment($, 1)")),
     *(f"Change::{call}" for call in ('Put("k", $)', 'Append("k", $)', "Delete($)", "Get($)", "Touch($, {})")),

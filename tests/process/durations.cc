@@ -143,7 +143,7 @@ void CheckMirror() {
     if (!mirror.Wait(time) && time > 0ms) return "ended early";
     const std::string key = NewKey();
     Expect(mirror.Wait(kWaitForever) && client.Put(key, ""), "a write after the load");
-    while (!mirror.Get(key)) std::this_thread::sleep_for(1ms);
+    while (!mirror.Read(key, kWaitForever).value()) std::this_thread::sleep_for(1ms);
     return "ok";
   });
 }

@@ -47,7 +47,8 @@ void UseInherited(Handles& held) {
   }
   Expect(held.session.lost() && held.lock.lost() && held.leader.lost() && held.keeper.lost(),
          "inherited handles are lost");
-  Expect(held.mirror.Get("fork/lock").has_value(), "a mirror keeps its contents");
+  Expect(held.mirror.Read("fork/lock", kWaitForever).value().has_value(),
+         "a mirror keeps its contents");
   Expect(!client.Mirror(Range::All()).Wait(kWaitForever), "a new mirror does not load");
   Expect(client.Members().empty() && client.Seen(), "the client keeps only its token");
   held.cancellation.Cancel();
@@ -65,7 +66,8 @@ void ForkWithHandles() {
   std::thread load([&] {
     while (!done) {
       const auto put = held->client.Put("fork/key", "value", {.cancellation = held->cancellation});
-      Expect(put && Client(Settings()).Get("key") && !held->mirror.Items().empty(),
+      Expect(put && Client(Settings()).Get("key") &&
+                 !held->mirror.ReadAll(kWaitForever).value().empty(),
              "the parent is undisturbed: " + Outcome(put));
     }
   });

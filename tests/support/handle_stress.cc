@@ -161,7 +161,8 @@ class Round {
     const Captures captures;
     Mirror mirror = client_->Mirror(range_, {.on_change = captures.Callback()});
     client_->AsyncWaitFor(mirror, {.index = UINT32_MAX}, kWaitForever, Completion());
-    return Hold<Mirror>(captures, std::move(mirror), &Mirror::Items, &Mirror::StopAndWait);
+    const auto read = [](const Mirror& held) { static_cast<void>(held.ReadAll(kWaitForever)); };
+    return Hold<Mirror>(captures, std::move(mirror), read, &Mirror::StopAndWait);
   }
 
   Held MakeKeeper(const std::string& /*key*/) {

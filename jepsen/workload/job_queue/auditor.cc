@@ -1,3 +1,4 @@
+#include <cstddef>
 #include <cstdint>
 #include <cstring>
 #include <string>
@@ -37,7 +38,8 @@ class Auditor {
           kAuditLock, {.ttl = context_.Duration("lock_ttl_ms"), .holder = holder});
       if (lock) RecordSnapshot(false);
       RecordMirror();
-      std::this_thread::sleep_for(kAuditPause + kAuditPausePerKey * mirror_.size());
+      const std::size_t keys = mirror_.Count(kWaitForever).value_or(0);
+      std::this_thread::sleep_for(kAuditPause + kAuditPausePerKey * keys);
     }
     context_.Record("release", {{"lock", kAuditLock}, {"holder", holder}});
   }
@@ -73,13 +75,13 @@ class Auditor {
 
   bool RecordMirror() {
     const Token at = mirror_.at();
-    const std::vector<Item> items = mirror_.Items();
-    if (!at || mirror_.at().index != at.index) return false;
+    const Result<std::vector<Item>> items = mirror_.ReadAll(kWaitForever);
+    if (!at || !items || mirror_.at().index != at.index) return false;
     const auto stored = client_.ScanAll(Range::Prefix(kData), {.level = AsOf(at)});
     if (!stored) return false;
     context_.Record(
         "mirror",
-        {{"revision", at.index}, {"items", Describe(items)}, {"stored", Describe(stored->items)}});
+        {{"revision", at.index}, {"items", Describe(*items)}, {"stored", Describe(stored->items)}});
     return true;
   }
 

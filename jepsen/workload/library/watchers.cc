@@ -134,7 +134,7 @@ bool RecordCopy(const Actor& actor, const Mirror& mirror, const Range& range, co
   Json entry = actor.Begin("Mirror");
   if (const auto age = mirror.Age()) entry["age"] = age->count();
   const std::uint64_t index = mirror.at().index;
-  const std::vector<Item> items = mirror.Items();
+  const std::vector<Item> items = mirror.ReadAll(kWaitForever).value();
   if (mirror.at().index != index) return false;
   entry.update({{"range", Describe(range)},
                 {"items", Describe(items)},

@@ -39,7 +39,7 @@ TEST_F(MirrorWait, ManyThreadsWaitForWritesInsideAndOutsideTheRange) {
         if (round % 2 == 1) token = client.Put("other", "").value().token;
         ASSERT_EQ(CodeOf(mirror.WaitFor(token, kPatience)), "OK");
         EXPECT_GE(mirror.at().index, token.index);
-        EXPECT_EQ(mirror.Get(key).value_or(Item()).value, value);
+        EXPECT_EQ(mirror.Read(key, kWaitForever).value().value_or(Item()).value, value);
       }
     });
   }

@@ -137,7 +137,7 @@ TEST_F(ReadPatterns, AMirrorShowsTheClientsOwnWrites) {
     for (const char* prefix : {"config/", "config/", "elsewhere/"}) {
       Insert(prefix);
       const Token at = mirror.WaitFor(client.Seen(), kPatience).value();
-      EXPECT_TRUE(ContentsOf(mirror.Items()) == Stored(range, AsOf(at)));
+      EXPECT_TRUE(ContentsOf(mirror.ReadAll(kWaitForever).value()) == Stored(range, AsOf(at)));
     }
   });
 }

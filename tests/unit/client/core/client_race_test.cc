@@ -416,7 +416,7 @@ TEST_F(TwoNodes, AMirrorThatIsWaitedForLeavesALaggingNode) {
   ASSERT_TRUE(mirror.Wait(60s));
   second_.SetScript(Alive(MirrorSource(2, 9)));
   EXPECT_TRUE(mirror.WaitFor({.index = 9}, UpperLimit(50ms)));
-  EXPECT_TRUE(mirror.Get("k"));
+  EXPECT_TRUE(mirror.Read("k", kWaitForever).value());
 }
 
 TEST_F(TwoNodes, AWatchWaitsForAPageThatIsSlowAtEveryNode) {

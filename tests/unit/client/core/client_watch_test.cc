@@ -241,7 +241,7 @@ TEST(ClientMirror, ReportsAnExceptionAndGoesOn) {
   EXPECT_EQ(mirror.Trouble(), "on_change threw an exception: bad setting");
   resume.set_value();
   updated.get_future().wait();
-  EXPECT_TRUE(mirror.Get("a"));
+  EXPECT_TRUE(mirror.Read("a", kWaitForever).value());
   EXPECT_EQ(mirror.Trouble(), "");
 }
 

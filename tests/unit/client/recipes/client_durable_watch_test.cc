@@ -93,7 +93,7 @@ TEST_F(DurableWatch, AMirrorKeepsTheMetadata) {
   ASSERT_TRUE(mirror.Wait(30s));
   Put("h/k", "2", lease);
   changed.get_future().wait();
-  const Item item = mirror.Get("h/k").value_or(Item());
+  const Item item = mirror.Read("h/k", kWaitForever).value().value_or(Item());
   EXPECT_EQ(item.create_revision, created);
   EXPECT_EQ(item.version, 2U);
   EXPECT_EQ(item.lease, lease);

@@ -228,7 +228,7 @@ TEST(ClientMirror, ReadsAllAgainWhenChangesAreForgotten) {
   std::vector<std::string> states;
   Client client(At({node.address()}));
   const auto note = [&, copy = made.get_future().share()](const std::vector<KeyChange>&) {
-    states.push_back(Keys(copy.get()->Items()));
+    states.push_back(Keys(copy.get()->ReadAll(kWaitForever).value()));
     if (states.size() == 3) done.set_value();
   };
   Mirror mirror = client.Mirror(Range::Prefix(""), {.on_change = note});
