@@ -1,5 +1,5 @@
-// The address map of 0.4.0, the gateway option and the error causes of 0.7.0, the switch for races
-// of 0.21.0, and the members' option of 0.22.0. Compiling this file is the test.
+// The address map of 0.4.0, the gateway option and the error causes of 0.7.0, and the switch for
+// races of 0.21.0. Compiling this file is the test.
 #include "quorate/options.h"
 #include "quorate/write.h"
 
@@ -17,12 +17,8 @@ WriteOptions UseCaller() {
 }
 
 Options UseGateway() {
-  Options options{.gateway = true, .member_address = [](std::uint64_t) { return std::string(); }};
+  Options options{.gateway = true};
   return options.Gateway().Gateway(options.gateway);
-}
-
-Options UseReliesOnAccessControl() {
-  return {.relies_on_access_control = true};
 }
 
 Options UseRaceReads() {

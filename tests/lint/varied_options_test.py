@@ -58,9 +58,7 @@ VARIED = {
 
 # The reasons, each with its options. A struct's name stands for all its fields.
 EXCUSED = {
-    "Only a member's own HTTP and etcd ports set it, and their workloads reach it there": (
-        "Options.member_address WatchOptions.on_part"
-    ),
+    "Only a member's own HTTP and etcd ports set it, and their workloads reach it there": "WatchOptions.on_part",
     "It is passed on to one write, as the option of the same name in WriteOptions": (
         "LockOptions.node ElectionOptions.node UpdateOptions.attach"
     ),
@@ -68,7 +66,6 @@ EXCUSED = {
         "Options.cluster_id Options.is_cluster"
     ),
     "Only a development server accepts it": "Options.sign_in_without_tls",
-    "It matters only to a member's ports that wait for access control": "Options.relies_on_access_control",
     "It belongs to administrative calls, which the harness makes through the CLI": (
         "CallOptions.node CallOptions.behind_is_fine CallOptions.force HistoryOptions"
     ),

@@ -47,11 +47,14 @@ extern "C" constinit const Plugin kPlugin = {
     .connect = [](const Options& options) { return std::make_unique<Client>(options); },
     .connect_on = [](boost::asio::io_context& loop,
                      const Options& options) { return std::make_unique<Client>(loop, options); },
+    .connect_member =
+        [](const MemberOptions& options) { return std::make_unique<MemberClient>(options); },
     .connect_static = ConnectStatic,
     .get = [](Client& client) { return client.Get("key"); },
     .start_get = [](Client& client) { client.AsyncGet("key", [](const Result<GetReply>&) {}); },
     .stop_and_wait = [](Client& client) { client.StopAndWait(); },
     .destroy = [](std::unique_ptr<Client> client) { client.reset(); },
+    .destroy_member = [](std::unique_ptr<MemberClient> client) { client.reset(); },
     .destroy_in_handler = DestroyInHandler};
 
 }  // namespace quorate::host

@@ -4,6 +4,7 @@
 #include <functional>
 #include <memory>
 
+#include "client/member_client.h"
 #include "quorate/client.h"
 
 namespace quorate::host {
@@ -13,12 +14,14 @@ struct Plugin {
   void (*delay_lookups)(void (*wait)());
   std::unique_ptr<Client> (*connect)(const Options& options);
   std::unique_ptr<Client> (*connect_on)(boost::asio::io_context& loop, const Options& options);
+  std::unique_ptr<MemberClient> (*connect_member)(const MemberOptions& options);
   // The plugin keeps this client in a static object.
   Client& (*connect_static)(const Options& options);
   Result<GetReply> (*get)(Client& client);
   void (*start_get)(Client& client);
   void (*stop_and_wait)(Client& client);
   void (*destroy)(std::unique_ptr<Client> client);
+  void (*destroy_member)(std::unique_ptr<MemberClient> client);
   // A completion handler destroys the client, and then calls `wait`.
   void (*destroy_in_handler)(std::unique_ptr<Client> client, void (*wait)());
 };

@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <cstdlib>
+#include <functional>
 #include <memory>
 #include <semaphore>
 #include <utility>
@@ -47,9 +48,10 @@ void HoldThread() {
 }
 
 // The held thread outlives the client, and returns into the plugin's code after dlclose().
-void UnloadUnderThread(const LoadedPlugin& plugin, std::unique_ptr<Client> client = nullptr) {
+void UnloadUnderThread(
+    const LoadedPlugin& plugin, const std::function<void()>& destroy_client = [] {}) {
   thread_held.acquire();
-  plugin->destroy(std::move(client));
+  destroy_client();
   plugin.Unload();
   thread_released.release();
   thread_ended.acquire();
@@ -78,7 +80,7 @@ void UnloadDuringLookup() {
   plugin->delay_lookups(HoldThread);
   auto client = plugin->connect(WithSlowEndpoint());
   ExpectRead(plugin->get(*client));
-  UnloadUnderThread(plugin, std::move(client));
+  UnloadUnderThread(plugin, [&] { plugin->destroy(std::move(client)); });
 }
 
 void UnloadWithStaticClient() {
@@ -93,14 +95,14 @@ void UnloadDuringLookupOfMember() {
   testing::Cluster cluster({.nodes = 3});
   const LoadedPlugin plugin;
   plugin->delay_lookups(HoldThread);
-  Options options = cluster.client_options();
+  MemberOptions options(cluster.client_options());
   options.endpoints = {cluster.endpoint(1)};
   options.member_address = [](std::uint64_t) { return std::string(kSlowName); };
-  auto client = plugin->connect(options);
+  auto client = plugin->connect_member(options);
   ExpectRead(plugin->get(*client));
   cluster.Kill(1);
   plugin->start_get(*client);
-  UnloadUnderThread(plugin, std::move(client));
+  UnloadUnderThread(plugin, [&] { plugin->destroy_member(std::move(client)); });
 }
 
 void UnloadDuringLastHandler() {

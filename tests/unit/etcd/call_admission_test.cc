@@ -34,7 +34,7 @@ class CallAdmission : public ::testing::Test {
       .loop = loop_,
       .id = 1,
       .term = [] { return 1; },
-      .client_options = {.endpoints = {testing::DeadAddress()}},
+      .client_options = MemberOptions(quorate::Options{.endpoints = {testing::DeadAddress()}}),
       .pools = {std::make_shared<memory::Pool>(64 << 20), std::make_shared<memory::Pool>(1 << 20)}};
   EtcdApi api_{node_, {}, 4, counters_};
 };

@@ -237,7 +237,6 @@ constexpr Subscription kSubscriptions[] = {
     OfOptions("OnLog", ObserveLog),
     OfOptions("OnSpan", ObserveSpans),
     OfOptions("IsCluster", [](Program& p) { p.options.is_cluster = p.Callback(); }),
-    OfOptions("MemberAddress", [](Program& p) { p.options.member_address = p.Callback(""); }),
 };
 
 struct Ending {
@@ -449,20 +448,12 @@ TEST_F(ClientLifetime, AScanThatSkipsItemsFails) {
 TEST(ClientCallbacks, OnRestoreEndsWithTheOtherObservers) {
   const internal::ClientCallbacks callbacks;
   int calls = 0;
-  const Options options = callbacks.WithGates({.observer = {.on_restore = [&] { ++calls; }}});
+  const Options given{.observer = {.on_restore = [&] { ++calls; }}};
+  const MemberOptions options = callbacks.WithGates(MemberOptions(given));
   options.observer.on_restore();
   callbacks.observers->Close();
   options.observer.on_restore();
   EXPECT_EQ(calls, 1);
-}
-
-TEST(ClientCallbacks, TheLastMemberAddressOutlivesItsCallback) {
-  const internal::ClientCallbacks callbacks;
-  const Options options = callbacks.WithGates({.member_address = [](auto) { return "proxy:1"; }});
-  EXPECT_EQ(options.member_address(1), "proxy:1");
-  callbacks.observers->Close();
-  EXPECT_EQ(options.member_address(1), "proxy:1");
-  EXPECT_EQ(options.member_address(2), "");
 }
 
 TEST(UnlimitedMirrorWait, EndsWithTheMirrorOrTheClientOnAnIdleLoop) {

@@ -12,6 +12,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/member_client.h"
 #include "tests/support/client_test_util.h"
 
 namespace quorate::client_race_test {
@@ -85,8 +86,8 @@ class TwoNodes : public ::testing::Test {
  protected:
   Options ClientOptions() const { return At({first_.address()}).Timeout(60s); }
   // As in a node's HTTP and etcd ports.
-  Options PortOptions() const {
-    Options options = ClientOptions().Gateway().SessionGuarantees(false);
+  MemberOptions PortOptions() const {
+    MemberOptions options(ClientOptions().Gateway().SessionGuarantees(false));
     options.member_address = [](std::uint64_t /*member*/) { return std::string(); };
     return options;
   }
@@ -276,7 +277,7 @@ TEST_F(TwoNodes, APortAsksAnotherNodeOnlyForWhatItsOwnLacks) {
         StuckAt(1, 9)(session, request);
       },
       StuckAt(2, 20));
-  Client client(PortOptions());
+  MemberClient client(PortOptions());
   for (int i = 0; i < 20; ++i) {
     EXPECT_EQ(NodeOfGet(client, AtLeast({.index = 20})), 2U);
     EXPECT_EQ(NodeOfGet(client, AtLeast({.index = 9})), 1U);
@@ -292,7 +293,7 @@ TEST_F(TwoNodes, APortLeavesItsOwnNodeDuringEachKindOfFaultAndReturns) {
     for (const Level& level : {kEventual, StaleBy(1s)}) {
       Serve(Silence, Answer(Success(2, 5)));
       first_.SetScript(fault);
-      Client client(PortOptions());
+      MemberClient client(PortOptions());
       for (int i = 0; i < 10; ++i, std::this_thread::sleep_for(100ms)) {
         const testing::Stopwatch watch;
         EXPECT_EQ(NodeOfGet(client, level), 2U);
