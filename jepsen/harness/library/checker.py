@@ -42,6 +42,7 @@ def _rules(health: Health | None) -> dict[str, Rules]:
         },
         "library-mirrors": {
             "copy": [reads.contents, watches.position, watches.age],
+            "applied": [watches.applied],
             "update": [watches.changes, watches.order],
         },
         "library-holds": {

@@ -72,6 +72,12 @@ def failure(end: Json, _: Ledger) -> Problems:
         yield f"ended with {end['error']}, although it could have continued"
 
 
+def applied(copy: Json, _: Ledger) -> Problems:
+    """A program that applies each list of on_change has the mirror's items, also after a reload."""
+    if wrong := difference(copy["items"], copy["mirrored"]):
+        yield f"left the program's own copy with {wrong} at index {copy['index']} (key, value, revision)"
+
+
 def position(copy: Json, _: Ledger) -> Problems:
     if copy["index"] < copy["earlier"]:
         yield f"went back from index {copy['earlier']} to {copy['index']}"

@@ -1,8 +1,10 @@
 // Watches and mirrors.
 #include <atomic>
 #include <future>
+#include <map>
 #include <memory>
 #include <optional>
+#include <ranges>
 #include <stdexcept>
 #include <string>
 #include <utility>
@@ -92,19 +94,61 @@ class Watcher {
   std::vector<std::string> reasons_;  // that on_trouble has received in the current call
 };
 
-// The on_change of a mirror. Only a load, which it sees as an empty list, may skip changes.
+bool IsReload(const std::vector<KeyChange>& changes) {
+  return !changes.empty() && changes.front().from_reload;
+}
+
+// A program's own copy of a range. It reads the mirror once, and then only applies each list.
+class AppliedCopy {
+ public:
+  // The mirror may call back before this, and Apply() then waits for it.
+  void Follow(const Mirror& mirror) { followed_.set_value(&mirror); }
+
+  // To keep the journal small, it records the two copies only after a reload, or if they differ.
+  void Apply(const Context& context, const std::vector<KeyChange>& changes) {
+    const Mirror& mirror = *mirror_.get();
+    const std::vector<Item> mirrored = mirror.ReadAll(kWaitForever).value();
+    if (!std::exchange(loaded_, true)) {
+      for (const Item& item : mirrored) items_[item.key] = item;
+    }
+    for (const KeyChange& one : changes) {
+      if (one.deleted) {
+        items_.erase(one.key);
+      } else {
+        items_[one.key] = {.key = one.key, .value = one.value, .revision = one.revision};
+      }
+    }
+    const Json items = Describe(std::ranges::to<std::vector>(std::views::values(items_)));
+    const Json expected = Describe(mirrored);
+    if (items == expected && !IsReload(changes)) return;
+    context.Record("applied", {{"call", "on_change"},
+                               {"index", mirror.at().index},
+                               {"items", items},
+                               {"mirrored", expected}});
+  }
+
+ private:
+  std::promise<const Mirror*> followed_;
+  const std::shared_future<const Mirror*> mirror_ = followed_.get_future().share();
+  bool loaded_ = false;
+  std::map<std::string, Item> items_;
+};
+
+// The on_change of a mirror. Only a load or a reload may skip changes.
 struct ChangeRecorder {
   const Context& context;
   Range range;
   bool throws = false;
   std::shared_ptr<std::atomic<bool>> stopped = std::make_shared<std::atomic<bool>>(false);
   std::shared_ptr<std::uint64_t> recorded = std::make_shared<std::uint64_t>(0);
+  std::shared_ptr<AppliedCopy> copy = std::make_shared<AppliedCopy>();
 
   void operator()(const std::vector<KeyChange>& changes) const {
-    if (*stopped) context.Record("late", {{"call", "on_change"}});
-    const std::uint64_t from =
-        std::exchange(*recorded, changes.empty() ? 0 : changes.back().revision);
-    if (changes.empty()) return;
+    if (*stopped) return context.Record("late", {{"call", "on_change"}});
+    copy->Apply(context, changes);
+    const bool is_load = changes.empty() || IsReload(changes);
+    const std::uint64_t from = std::exchange(*recorded, is_load ? 0 : changes.back().revision);
+    if (is_load) return;
     Json entry = {{"call", "on_change"},
                   {"range", Describe(range)},
                   {"from", from != 0 ? from : changes.front().revision - 1},
@@ -178,6 +222,7 @@ void MirrorData(const Actor& actor) {
                                                     .on_change = recorder,
                                                     .max_age = actor.Millis({200, 600, 3000}),
                                                     .level = level});
+  recorder.copy->Follow(mirror);
   std::uint64_t position = 0;
   for (const std::int64_t end = actor.AnyTimeWithin(milliseconds(12'000)); actor.Before(end);) {
     RecordCopy(actor, mirror, range, actor.OneOf({Token(), actor.context.Latest()}), position);

@@ -67,6 +67,7 @@ PAGE = {
     "reasons": [],
 }
 COMPACTED = {"f": "watch-error", "range": ["lib", ALL[1]], "error": "COMPACTED"}
+APPLIED = {"f": "applied", "index": 5, "items": AT_5, "mirrored": AT_5}
 COPY = {"f": "copy", "range": ALL, "index": 5, "items": AT_5, "earlier": 5, "awaited": 5, "age": 0}
 HOLD = {
     "f": "hold",
@@ -127,6 +128,7 @@ CORRECT = [
     PAGE | {"reasons": ["stale", "unreachable", "", "stale"], "trouble": "stale"},
     PAGE | {"reasons": ["unreachable", ""]},
     COMPACTED,
+    APPLIED,
     COPY,
     HOLD,
     LEADERS,
@@ -212,6 +214,9 @@ BROKEN = {
     ],
     "mirrors": [
         ("instead", COPY | {"index": 7}),
+        ("own copy", APPLIED | {"items": AT_5[1:]}),  # a lost put
+        ("own copy", APPLIED | {"mirrored": AT_5[:3]}),  # a lost delete
+        ("own copy", APPLIED | {"mirrored": [*AT_5[:3], [C, "501", 5]]}),  # another value at the same revision
         ("went back", COPY | {"earlier": 6}),
         ("WaitFor", COPY | {"awaited": 6}),
         ("claimed an age", COPY | LATER),
