@@ -56,6 +56,9 @@ class Host(SecureCluster):
     def test_suspend(self) -> None:
         self.run_scenarios("suspend/")
 
+    def test_wall_clock(self) -> None:
+        self.run_scenarios("wall-clock/")
+
     def test_durations(self) -> None:
         self.ok(ADMIN, "history", "on", "--yes")
         self.run_scenarios("durations/")

@@ -1,8 +1,9 @@
-// A suspended machine, on which the boot clock advances and the timers do not.
+// Clocks that jump: a suspend advances the boot clock but no timer, and the wall clock is set back.
 #include <sys/syscall.h>
 #include <unistd.h>
 
 #include <atomic>
+#include <chrono>
 #include <ctime>
 #include <thread>
 
@@ -10,12 +11,15 @@
 
 namespace {
 std::atomic<std::time_t> seconds_suspended = 0;
+// To a waiting thread, it is as if the wall clock were set back right after each reading.
+std::atomic<std::time_t> wall_clock_lead = 0;
 }  // namespace
 
 // NOLINTNEXTLINE(readability-*): replaces the C library's function
 extern "C" int clock_gettime(clockid_t clock, timespec* time) noexcept {
   const auto result = static_cast<int>(::syscall(SYS_clock_gettime, clock, time));
   if (clock == CLOCK_BOOTTIME) time->tv_sec += seconds_suspended;
+  if (clock == CLOCK_REALTIME) time->tv_sec += wall_clock_lead;
   return result;
 }
 
@@ -58,10 +62,24 @@ void RenewAfterSuspend() {
   AwaitCount(losses, 2, "a suspend beyond the TTL runs on_lost");
 }
 
+// Nothing runs the loop, so only its timeout can end a wait. One that follows the wall clock lasts
+// an hour, and the test's own limit ends it.
+void WaitWhileWallClockIsSetBack() {
+  const auto before = std::chrono::system_clock::now();
+  wall_clock_lead = 3600;
+  Expect(std::chrono::system_clock::now() > before + 59min, "the wall clock has moved");
+  boost::asio::io_context loop;
+  Client client(loop, Settings());
+  const Mirror mirror = client.Mirror(Range::All());
+  Expect(!mirror.Wait(200ms), "Wait() ends without a copy");
+  Expect(Outcome(mirror.WaitFor({}, 200ms)).starts_with("DEADLINE"), "WaitFor() ends at its limit");
+}
+
 }  // namespace
 
 Scenarios SuspendScenarios() {
-  return {{"suspend/renewals", RenewAfterSuspend}};
+  return {{"suspend/renewals", RenewAfterSuspend},
+          {"wall-clock/waits", WaitWhileWallClockIsSetBack}};
 }
 
 }  // namespace quorate::host
