@@ -58,7 +58,17 @@ OTHER_MISUSE = (
     'if (client.Put("a", "b")->found) return',
     'if (!client.Put("a", "b")->found) return',
     'if (client.Put("a", "b")->found == true) return',
+    'client.MultiGet("key")',
+    "client.MultiGet(text)",
+    "client.MultiGet(std::vector<int>())",
 )
+# Reads of a mirror that could not fail, and the replacement that the compiler must name.
+UNCHECKED_READS = {
+    'if (client.Mirror({}).Get("k")) return': "use Read(",
+    'client.Mirror({}).Get("k")': "use Read(",
+    "for (const Item& item : client.Mirror({}).Items()) text = item.key": "use ReadAll(",
+    "if (client.Mirror({}).size() == 0) return": "use Count(",
+}
 # Each has a key or a value in place of the $.
 TAKE_TEXT = (
     *(f"client.{call}" for call in ('Put($, "v")', 'Put("k", $)', "Delete($)", "Get($)", 'Append("k", $)')),
@@ -121,8 +131,9 @@ class Misuse(unittest.TestCase):
     def test_exactly_the_misuses_are_rejected(self) -> None:
         for compiler in COMPILERS:
             with self.subTest(compiler=compiler.name):
-                errors = diagnose(compiler, ONE_STRING + OTHER_MISUSE + NULLS + CORRECT, "-w")
-                self.assertEqual(set(errors), {*ONE_STRING, *OTHER_MISUSE, *NULLS}, errors)
+                errors = diagnose(compiler, (*ONE_STRING, *OTHER_MISUSE, *UNCHECKED_READS, *NULLS, *CORRECT), "-w")
+                self.assertEqual(set(errors), {*ONE_STRING, *OTHER_MISUSE, *UNCHECKED_READS, *NULLS}, errors)
+                self.assertEqual([text for text, hint in UNCHECKED_READS.items() if hint not in errors[text]], [])
                 self.assertEqual([text for text in ONE_STRING if "Range::Prefix" not in errors[text]], [])
                 self.assertEqual([text for text in NULLS if "are strings" not in errors[text]], [])
 

@@ -1,4 +1,6 @@
 // Mirrors that load at a weak level, and reads of a copy with a staleness bound.
+#include <chrono>
+#include <format>
 #include <future>
 #include <string>
 
@@ -16,6 +18,17 @@ using testing::FakeSession;
 std::string Shown(const Result<std::optional<Item>>& read) {
   if (!read) return std::string(ToString(read.error().code));
   return *read ? (*read)->value : "absent";
+}
+
+// The error that all three reads report, or "OK". Outcomes that differ are listed.
+std::string OutcomeOfReads(const Mirror& mirror, std::chrono::milliseconds max_age) {
+  const auto code = [](const auto& read) {
+    return std::string(read ? "OK" : ToString(read.error().code));
+  };
+  const std::string one = code(mirror.Read("a", max_age));
+  const std::string all = code(mirror.ReadAll(max_age));
+  const std::string count = code(mirror.Count(max_age));
+  return one == all && one == count ? one : std::format("{}, {}, {}", one, all, count);
 }
 
 TEST(MirrorLevel, LoadsWithoutAQuorumAndReportsItsAge) {
@@ -79,6 +92,9 @@ TEST(MirrorLevel, TheLoadHasTheAgeOfItsCertificate) {
   EXPECT_GE(mirror.Read("a", 59min).error().age.value(), 1h);
   EXPECT_EQ(Shown(mirror.Read("a", std::chrono::milliseconds::min())), "STALE");
   EXPECT_EQ(Shown(mirror.Read("a", 2h)), "absent");
+  EXPECT_EQ(OutcomeOfReads(mirror, 59min), "STALE");
+  EXPECT_TRUE(mirror.ReadAll(2h).value().empty());
+  EXPECT_EQ(mirror.Count(2h).value(), 0U);
   for (const char* key : {"", "b"}) EXPECT_EQ(Shown(mirror.Read(key, 2h)), "INVALID");
 }
 
@@ -89,7 +105,8 @@ TEST(MirrorLevel, ALoadWithoutABoundOrWithALagHasNoAge) {
     const Mirror mirror = client.Mirror(Range::All(), {.level = kEventual});
     ASSERT_TRUE(mirror.Wait(kPatience));
     EXPECT_FALSE(mirror.Age());
-    EXPECT_EQ(Shown(mirror.Read("a", 24h)), "STALE");
+    EXPECT_EQ(OutcomeOfReads(mirror, 24h), "STALE");
+    EXPECT_EQ(OutcomeOfReads(mirror, kWaitForever), "OK");
     EXPECT_EQ(Shown(mirror.Read("a", kWaitForever)), "absent");
   }
 }
@@ -142,17 +159,18 @@ TEST(MirrorLevel, ReportsALevelThatCannotBeMet) {
        {std::pair(StaleBy(-1s), "INVALID"), std::pair(AsOf(1), "COMPACTED")}) {
     const Mirror mirror = client.Mirror(Range::All(), {.level = level});
     EXPECT_EQ(ToString(mirror.WaitFor({}, kWaitForever).error().code), code);
-    EXPECT_EQ(Shown(mirror.Read("a", kWaitForever)), code);
+    EXPECT_EQ(OutcomeOfReads(mirror, kWaitForever), code);
   }
 }
 
-TEST(MirrorLevel, AMirrorThatStoppedBeforeItsLoadHasNothingToRead) {
+TEST(MirrorLevel, EveryReadFailsUntilTheMirrorHasLoaded) {
   const FakeNode node({}, [](FakeSession& /*session*/, const FakeRequest& /*request*/) {});
   Client client({.endpoints = {node.address()}});
   const Mirror mirror = client.Mirror(Range::All());
-  EXPECT_EQ(Shown(mirror.Read("a", 1h)), "NOT_CAUGHT_UP");
+  const std::chrono::milliseconds bounds[] = {0ms, 1h, kWaitForever};
+  for (const auto bound : bounds) EXPECT_EQ(OutcomeOfReads(mirror, bound), "NOT_CAUGHT_UP");
   mirror.StopAndWait();
-  EXPECT_EQ(Shown(mirror.Read("a", 1h)), "CLOSED");
+  for (const auto bound : bounds) EXPECT_EQ(OutcomeOfReads(mirror, bound), "CLOSED");
 }
 
 }  // namespace
