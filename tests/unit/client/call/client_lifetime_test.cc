@@ -56,9 +56,11 @@ struct Program {
     if (++calls == 1 && body) body();
     returned = true;
   }
+  // It is move-only, which every callback may be.
   template <typename Returned = bool>
   auto Callback(Returned result = true) {
-    return [this, result](const auto&...) { return Call(), result; };
+    return
+        [this, result, owned = std::make_unique<int>()](const auto&...) { return Call(), result; };
   }
   auto Completion() {
     ++outstanding;
