@@ -114,7 +114,9 @@ void CheckLeases(Client& client) {
   CHECK("ListLeases", client.ListLeases(id - 1).value().leases.at(0).id == id);
   const auto keeper = client.KeepLeaseAlive(id, LeaseKeeperOptions().OnLost([](const Error&) {}));
   CHECK("KeepLeaseAlive", keeper && keeper->id() == id && !keeper->lost());
+  CHECK("LeaseKeeper::stop_token", keeper && !keeper->stop_token().stop_requested());
   if (keeper) keeper->Stop();
+  CHECK("LeaseKeeper::stop_token", keeper && keeper->stop_token().stop_requested());
   CHECK("RevokeLease", client.RevokeLease(id).value().deleted == 2);
   FAILS_FINALLY("an ended lease", client.RenewLease(id), ErrorCode::kLeaseNotFound);
 

@@ -1,6 +1,11 @@
 // Checks the API that was added after release 0.1.0, which programs now rely on too.
+#include <array>
 #include <boost/asio/use_future.hpp>
+#include <memory>
+#include <set>
+#include <stop_token>
 #include <thread>
+#include <utility>
 
 #include "tests/compat/client_api.h"
 
@@ -22,8 +27,63 @@ void CheckMirrors(Client& client) {
            client.AsyncWaitFor(mirror, put.value().token, 30s, boost::asio::use_future).get());
   const Result<std::optional<Item>> read = mirror.Read("compat/mirror/a", kWaitForever);
   CHECK("Mirror::Read", read && *read && (*read)->value == "1");
+  const Result<std::vector<Item>> all = mirror.ReadAll(kWaitForever);
+  CHECK("Mirror::ReadAll", all && all->size() == 1 && all->front().value == "1");
+  const Result<std::size_t> count = mirror.Count(kWaitForever);
+  CHECK("Mirror::Count", count && *count == 1);
+  CHECK("KeyChange::from_reload", !KeyChange().from_reload);
   CHECK("MirrorOptions::level", MirrorOptions().level.strong());
   CHECK("session:REVISION", ParseLevel("session:17").value().token == Token{.index = 17});
+}
+
+void CheckArgumentForms(Client& client) {
+  const std::string key = "compat/forms";
+  auto write = [value = std::make_unique<std::string>("1")](const auto& /*old*/) { return *value; };
+  SUCCEEDS("a move-only function", client.Update(key, std::move(write)));
+  const Callback<void()> on_lost = [owned = std::make_unique<int>()] {};
+  CHECK("Callback", SessionOptions().OnLost(on_lost).on_lost);
+  const auto from_set = client.MultiGet(std::set<std::string>{key, "compat/none"});
+  CHECK("a set of keys", from_set && from_set->items.size() == 1);
+  const KeysArg keys = std::array<std::string_view, 1>{key};
+  const auto from_array = client.AsyncMultiGet(keys, boost::asio::use_future).get();
+  CHECK("KeysArg", from_array && from_array->items.size() == 1);
+}
+
+void CheckStopTokens(Client& client) {
+  std::stop_source source;
+  const Cancellation cancellation = source.get_token();
+  SUCCEEDS("a stop token", client.Get("compat/none", {.cancellation = source.get_token()}));
+  auto stopped = client.AsyncWaitForStop(cancellation.stop_token(), boost::asio::use_future);
+  source.request_stop();
+  const Result<void> waited = stopped.get();
+  SUCCEEDS("AsyncWaitForStop", waited);
+  FAILS_FINALLY("a stopped token",
+                client.Get("compat/none", ReadOptions().Cancellation(source.get_token())),
+                ErrorCode::kCancelled);
+}
+
+void CheckSharedSession(Client& client) {
+  const auto session = client.OpenSession();
+  if (!SUCCEEDS("OpenSession", session)) return;
+  auto lock = client.AcquireLock("compat/shared/lock", {.session = *session});
+  if (!SUCCEEDS("LockOptions::session", lock)) return;
+  const auto leader =
+      client.Campaign("compat/shared/leader", "me", ElectionOptions().Session(*session));
+  if (!SUCCEEDS("ElectionOptions::Session", leader)) return;
+  CHECK("LockOptions::Session", LockOptions().Session(*session).session.id() == session->id());
+  CHECK("ElectionOptions::session", !ElectionOptions().session);
+
+  const std::stop_token of_lock = lock->stop_token();
+  const std::stop_token of_leader = leader->stop_token();
+  const std::stop_token of_session = session->stop_token();
+  CHECK("Lock::stop_token", !of_lock.stop_requested());
+  lock->Release();
+  CHECK("Lock::stop_token", of_lock.stop_requested());
+  CHECK("a release leaves the session",
+        !of_leader.stop_requested() && !of_session.stop_requested());
+  SUCCEEDS("CloseSession", client.CloseSession(*session));
+  CHECK("Session::stop_token", of_session.stop_requested());
+  CHECK("ElectedLeader::stop_token", of_leader.stop_requested());
 }
 
 void CheckMembers(Client& client) {
@@ -217,6 +277,9 @@ void CheckLater(Client& client) {
   CheckCompoundDurations();
   CheckTimeToLive(client);
   CheckMirrors(client);
+  CheckArgumentForms(client);
+  CheckStopTokens(client);
+  CheckSharedSession(client);
   CheckMembers(client);
   CheckObserving(client);
   CheckAccess(client);
