@@ -5,9 +5,9 @@
 #include <cstddef>
 #include <cstdint>
 #include <format>
+#include <functional>
 #include <future>
 #include <map>
-#include <memory>
 #include <random>
 #include <string>
 #include <utility>
@@ -83,7 +83,8 @@ Contents ContentsOf(const Mirror& mirror) {
 
 // Returns the list of each load, and checks that the mirror has the new state by then.
 std::vector<Changes> ListsFor(const std::vector<State>& states) {
-  const testing::FakeNode node({}, ChangingNode(states));
+  ChangingNode script(states);  // The node copies its script for each request.
+  const testing::FakeNode node({}, std::ref(script));
   std::promise<const Mirror*> made;
   std::promise<void> done;
   std::vector<Changes> lists;
