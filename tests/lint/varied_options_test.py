@@ -51,8 +51,8 @@ VARIED = {
         "library/holders.cc": "cancellation",
     },
     "MirrorOptions": {"library/watchers.cc": "quiet on_change max_age level"},
-    "LockOptions": {"library/holders.cc": "wait ttl holder on_lost cancellation", "lock.cc": "on_wait"},
-    "ElectionOptions": {"library/holders.cc": "wait ttl on_lost cancellation", "election.cc": "on_wait"},
+    "LockOptions": {"library/holders.cc": "wait ttl holder on_lost cancellation session", "lock.cc": "on_wait"},
+    "ElectionOptions": {"library/holders.cc": "wait ttl on_lost cancellation session", "election.cc": "on_wait"},
     "LeaseKeeperOptions": {"library/holders.cc": "on_lost timeout"},
 }
 
