@@ -75,6 +75,16 @@ void CountRulesOfVersion23(const wire::Command& command, const storage::Applied&
   reached.Count("a range transaction keeps a session", keeps_session && ranges.then_size() > 0);
 }
 
+// Counts only the writes whose session owns the guard key, so that the revision decides.
+void CountGuardRevisions(const wire::SessionRef& session, const storage::Applied& answer,
+                         const Keys& before, Reached& reached) {
+  const auto guard = before.find(session.guard_key());
+  const bool decides = session.guard_revision() != 0 && !answer.repeated && guard != before.end() &&
+                       guard->second.head.owner == session.id();
+  reached.Count("a guard's revision matches", decides && answer.outcome == Outcome::kDone);
+  reached.Count("a guard's revision is outdated", decides && answer.outcome == Outcome::kLockLost);
+}
+
 bool RemovesAssignedRole(const wire::ChangeAccess& change, const AccessModel& before) {
   return std::ranges::any_of(before.users, [&](const auto& user) {
     const auto& roles = user.second.roles();
@@ -98,6 +108,9 @@ void Step(const raft::Entry& entry, StateModel& model, Reached& reached) {
     return;
   }
   CountRulesOfVersion23(command, answer, keys_before, model.keys(), reached);
+  if (model.feature_version() >= storage::feature::kGuardRevisions) {
+    CountGuardRevisions(command.session(), answer, keys_before, reached);
+  }
   if (answer.outcome != Outcome::kDone) return;
   reached.executed.insert(command.operation_case());
   reached.Count("an announced write", command.notice() != 0 && !model.global().prefixes.empty());
@@ -161,6 +174,7 @@ TEST(Generator, ReachesEveryCommandAndMostOutcomes) {
   }
   for (const auto& [situation, count] : reached.situations) EXPECT_GT(count, 3) << situation;
   EXPECT_GT(reached.situations["a guarded write"], 10);
+  EXPECT_TRUE(reached.situations.contains("a guard's revision matches"));
 }
 
 }  // namespace

@@ -65,6 +65,10 @@ void CommandGenerator::Fill(wire::RangeTransaction& transaction) {
   if (OneIn(12)) return FillWritesOfOneKey(transaction);
   if (OneIn(12)) return FillUsesOfLongestValue(transaction);
   if (OneIn(15)) return FillUseOfTtls(transaction);
+  if (OneIn(20)) {  // Few random branches delete enough to reach their limit.
+    transaction.set_max_deleted_bytes(1 + Below(600));
+    return Fill(*transaction.add_then()->mutable_delete_()->mutable_range());
+  }
   if (!OneIn(25)) return FillBranches(transaction, 1);
   if (OneIn(3)) {
     wire::RangeTransaction* inner = &transaction;

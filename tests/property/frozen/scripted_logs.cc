@@ -548,6 +548,21 @@ void StoppedRun(Script& script) {
   }
 }
 
+// One session writes its lock's key twice, and then guards a write by each revision.
+void GuardRevisions(Script& script) {
+  script.UseSession(script.OpenSession());
+  const raft::Index first = script.next_index();
+  script.Put("lock", "first", {.attach = true});
+  script.Put("lock", "second", {.attach = true});
+  for (const raft::Index revision : {first, first + 1}) {
+    script.Add([&](wire::Command& command) {
+      command.mutable_put()->set_key("guarded/" + std::to_string(revision));
+      command.mutable_session()->set_guard_key("lock");
+      command.mutable_session()->set_guard_revision(revision);
+    });
+  }
+}
+
 // No cluster lowers its version. Two checks repeat what another has ensured, unless it does.
 void FallingVersion(Script& script) {
   script.Put("key", std::string(100'000, 'v'));
@@ -597,6 +612,7 @@ std::vector<NamedLog> ScriptedLogs(std::uint32_t version) {
                                 {"session-end", FullSession, 12},
                                 {"full-session", FullSession, 20},
                                 {"stopped-run", StoppedRun, 24},
+                                {"guard-revisions", GuardRevisions, 24},
                                 {"falling", FallingVersion, 16},
                                 {"falling-new", FallingVersionOfNewCluster, 14}};
   std::vector<NamedLog> logs;
