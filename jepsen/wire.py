@@ -224,10 +224,10 @@ def close_session_command(session):
     return encode((10, encode((1, session))))
 
 
-def in_session(command, session, seq, acked_below=0, ordered=False, guard_key=None, reports_received=False):
+def in_session(command, session, seq, acked_below=0, ordered=False, guard_key=None, reports_received=False, guard_revision=0):
     """The same command, to be executed once under that number."""
     return command + encode((14, encode((1, session), (2, seq), (3, acked_below), (4, int(ordered) or None), (6, guard_key),
-                                        (7, int(reports_received) or None))))
+                                        (7, int(reports_received) or None), (8, guard_revision or None))))
 
 
 # Freshness.

@@ -249,4 +249,7 @@ def _encoded(entry: Json, acked_below: int) -> bytes:
     guard_key = entry["command"].get("guard", "").encode() or None
     ordered = entry["command"].get("ordered", False)
     reports_received = entry["command"].get("reports_received", False)
-    return wire.in_session(command, entry["session"], entry["seq"], acked_below, ordered, guard_key, reports_received)
+    guard_revision = entry["command"].get("guard_revision", 0)
+    return wire.in_session(
+        command, entry["session"], entry["seq"], acked_below, ordered, guard_key, reports_received, guard_revision
+    )

@@ -327,13 +327,18 @@ def _unknown_releases(writes: list[Json]) -> dict[tuple[int, str], int]:
     }
 
 
+def _passes_guard(write: Json, acquisition: Json) -> bool:
+    revision = write["command"].get("guard_revision", 0)
+    return write["session"] == acquisition["session"] and revision in (0, acquisition["index"])
+
+
 def _locks(attempts: list[Json], sessions: Sessions, unknown_releases: dict[tuple[int, str], int]) -> Iterator[str]:
     holders: dict[str, Json] = {}
     for attempt in attempts:
         key, index = attempt["command"].get("guard", attempt["command"]["key"]), attempt["index"]
         holder = holders.get(key)
         if "guard" in attempt["command"]:
-            code, holds = attempt["answer"]["code"], holder is not None and holder["session"] == attempt["session"]
+            code, holds = attempt["answer"]["code"], holder is not None and _passes_guard(attempt, holder)
             if code not in ("OK" if holds else "LOCK_LOST", "SESSION_EXPIRED"):
                 yield f"a write guarded by {key} got {code} at index {index}, {'with' if holds else 'without'} the lock"
             elif code == "OK" and attempt["command"]["kind"] == "delete":

@@ -9,6 +9,7 @@ from harness import verification
 from harness.all_features import messages, role_changes
 from harness.all_features.caller import Caller
 from harness.all_features.messages import DATA, END, EXPIRING, Json, LARGE, LOCKS, LONG_TTL_US, PREFIX, QUEUE
+from harness.feature_rise import Rise
 
 LONGEST_SESSION_US = 3_600_000_000
 SHORTEST_SESSION_US = 1_000_000
@@ -263,20 +264,25 @@ class Watcher:
 class Locker:
     """Tries to take a lock, and writes with its key as the guard. Then the session is closed, revoked, or left to expire."""
 
-    def __init__(self, caller: Caller, administrator: Caller) -> None:
-        self.caller, self._administrator = caller, administrator
+    def __init__(self, caller: Caller, administrator: Caller, rise: Rise) -> None:
+        self.caller, self._administrator, self._rise = caller, administrator, rise
 
     def step(self) -> None:
         chance = self.caller.chance
         ending = chance.choices(("close", "revoke", "expire"), (70, 25, 5))[0]
         session = self.caller.open_session(SHORTEST_SESSION_US if ending == "expire" else LONGEST_SESSION_US)
         key = f"{LOCKS}{chance.randrange(2)}"
-        self.caller.write(
-            {"kind": "cas", "key": key, "value": str(session), "mod_index": 0, "attach": True}, session, 1
-        )
+        acquire = {"kind": "cas", "key": key, "value": str(session), "mod_index": 0, "attach": True}
+        first = self.caller.write(acquire, session, 1)["index"]
         work = {"kind": "put", "key": f"{LOCKS}work", "value": str(session), "ttl_us": 100_000, "guard": key}
         release = {"kind": "delete", "key": key, "guard": key}
-        self.caller.write_all([work, release, work] if chance.random() < 0.3 else [work], session, 2)
+        if chance.random() < 0.4 and self._rise.is_new(self.caller.journal.acknowledged):
+            # Only the revision tells two acquisitions of one session apart.
+            self.caller.write_all([{**command, "guard_revision": first} for command in (work, release)], session, 2)
+            second = self.caller.write(acquire, session, 4)["index"]
+            self.caller.write_all([{**work, "guard_revision": revision} for revision in (first, second)], session, 5)
+        else:
+            self.caller.write_all([work, release, work] if chance.random() < 0.3 else [work], session, 2)
         time.sleep(chance.uniform(0, 0.2))
         if ending == "revoke":
             self._administrator.write({"kind": "revoke", "id": session})
@@ -284,7 +290,7 @@ class Locker:
             self.caller.write({"kind": "keep", "id": session})
             self.caller.write({"kind": "close", "id": session})
             if chance.random() < 0.3:  # A late write must not revive the session.
-                self.caller.write({"kind": "put", "key": f"{LOCKS}late", "value": str(session)}, session, 5)
+                self.caller.write({"kind": "put", "key": f"{LOCKS}late", "value": str(session)}, session, 7)
 
 
 class Administrator:

@@ -107,7 +107,10 @@ class Run:
         steps = [writer.step for writer in self._writers]
         steps += [clients.Reader(self._caller("writer")).step for _ in range(READERS)]
         steps += [clients.Watcher(self._caller("writer"), self._cluster_id).step for _ in range(WATCHERS)]
-        steps += [clients.Locker(self._caller("locker"), self._caller("operator")).step for _ in range(LOCKERS)]
+        steps += [
+            clients.Locker(self._caller("locker"), self._caller("operator"), self._features.rise).step
+            for _ in range(LOCKERS)
+        ]
         steps.append(HttpReader(self._caller("writer"), tls_context(self._certs, "writer")).step)
         steps.append(HttpWriter(self._caller("writer"), tls_context(self._certs, "writer")).step)
         self._threads = [self._thread(self._repeat, step, pause) for step in steps]

@@ -182,6 +182,21 @@ class Checkers(unittest.TestCase):
                 found = verdicts(before | {"work": write(10, work, session, 2, code=code)})
                 self.assertEqual(found, {} if valid else {"locks": False})
 
+    def test_a_guard_with_a_revision_admits_only_that_acquisition(self):
+        entries = {name: entry for name, entry in journal().items() if name not in ("close", "next", "revoke", "keep")}
+        entries["release"] = write(10, {"kind": "delete", "key": LOCK, "guard": LOCK, "guard_revision": 8}, 2, 2)
+        entries["again"] = write(11, entries["acquire"]["command"], 2, 3)
+        for revision, code, valid in (
+            (11, "OK", True),
+            (11, "LOCK_LOST", False),
+            (8, "OK", False),
+            (8, "LOCK_LOST", True),
+        ):
+            with self.subTest(revision=revision, code=code):
+                work = {"kind": "put", "key": LOCKS + "work", "value": "", "guard": LOCK, "guard_revision": revision}
+                found = verdicts(entries | {"work": write(12, work, 2, 4, code=code)})
+                self.assertEqual(found, {} if valid else {"locks": False})
+
     def test_a_release_may_have_succeeded_if_its_reply_was_lost_and_its_session_ended(self):
         entries = journal() | {"close": write(14, {"kind": "revoke", "id": 2})}
         release = write(17, {"kind": "delete", "key": LOCK, "guard": LOCK}, 2, 2, code="SESSION_EXPIRED")
