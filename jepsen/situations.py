@@ -211,6 +211,7 @@ AREAS = {
         "client-release-repeated": "a release that is repeated in the background",
         "client-waiter-rejoins": "a lock's waiter that replaces its session",
         "client-acquisition-unknown": "a waiter's attempt at a lock with an unknown outcome",
+        "client-shared-write-repeated": "a lock's write in a shared session that is repeated to learn its outcome",
         "client-lock-deleted": "a holder that sees its lock's key deleted",
         "client-lock-overwritten": "a holder that sees its lock's key overwritten",
         "client-observer-rereads": "a holder or observer whose read fails",

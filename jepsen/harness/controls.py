@@ -79,6 +79,8 @@ RECIPES = {
     "stream-stalls": {"workload": "watch", "nemeses": "kill-leader", "by": ["liveness"]},
     "steps-hold-nothing": {"workload": "library", "nemeses": "none", "rate": 100, "by": ["library-writes"]},
     "never-resent": {"workload": "library", "nemeses": "shaky-clients", "rate": 100, "by": ["library-writes"]},
+    "release-ignores-token": {"workload": "library", "nemeses": "none", "rate": 100, "by": ["library-holds"]},
+    "waiter-key-stays": {"workload": "library", "nemeses": "none", "rate": 100, "by": ["library-ends"]},
     "lock-barging": {"workload": "lock", "nemeses": "none", "by": ["fairness"]},
     "lock-unguarded": {"workload": "lock", "nemeses": "none", "by": ["fencing"]},
     "leader-ignores-loss": {"workload": "election", "nemeses": "none", "by": ["fencing"]},

@@ -208,6 +208,8 @@ _ENTRIES = (
         controls={
             "steps-hold-nothing": "a delete in steps does not hold back its client's later writes",
             "never-resent": "a write that is safe to resend fails at its first unknown outcome",
+            "release-ignores-token": "a release deletes the key of a later acquisition in its session",
+            "waiter-key-stays": "a waiter leaves its key behind in a shared session",
         },
         history_prefix="lib/",
         retention="24h",

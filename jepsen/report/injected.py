@@ -15,6 +15,8 @@ EXPECTED = {
     "run-not-stopped": ("library-writes",),
     "steps-hold-nothing": ("library-writes",),
     "never-resent": ("library-writes",),
+    "release-ignores-token": ("library-holds",),
+    "waiter-key-stays": ("library-ends",),
     "no-wait-after-notice": ("stale-read",),
     "ignored-notice": ("stale-read",),
     "local-at-any-age": ("stale-read",),

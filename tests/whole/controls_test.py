@@ -57,6 +57,8 @@ SAMPLE = (
     "follower-stops-applying",
     "no-races",
     "stream-stalls",
+    "release-ignores-token",
+    "waiter-key-stays",
     "lock-barging",
     "lock-unguarded",
     "leader-usurps",

@@ -46,7 +46,14 @@ def _rules(health: Health | None) -> dict[str, Rules]:
             "update": [watches.changes, watches.order],
         },
         "library-holds": {
-            "hold": [holds.acquisition, holds.loss, functools.partial(holds.renewal, health)],
+            "hold": [
+                holds.acquisition,
+                holds.loss,
+                holds.stop_token,
+                holds.sharing,
+                holds.lifetime,
+                functools.partial(holds.renewal, health),
+            ],
             "kept": [holds.attachment],
             "guarded": [holds.guard],
             "leaders": [holds.observations],

@@ -33,6 +33,28 @@ def loss(hold: Json, ledger: Ledger) -> Problems:
         yield f"had lost() false after it released {hold['key']}"
 
 
+def stop_token(hold: Json, _: Ledger) -> Problems:
+    if not hold["stopped_by_on_lost"]:
+        yield f"called on_lost for {hold['key']} before it stopped the token"
+    if not hold["stopped_by_release"]:
+        yield f"had not stopped the token when it released {hold['key']}"
+    if hold.get("stopped_early"):
+        yield f"stopped the token of {hold['key']} while lost() was false"
+
+
+def sharing(hold: Json, ledger: Ledger) -> Problems:
+    """Until its holder releases or breaks it, a lock ends only with its session, and thus with the key `member`."""
+    ends = ledger.changes([hold["key"]], hold["index"], hold.get("kept_through", 0))
+    if "member" in hold and ends and ledger.version(hold["member"], ends[0].revision).value is not None:
+        yield f"lost {hold['key']} at revision {ends[0].revision}, although its shared session continued"
+
+
+def lifetime(hold: Json, _: Ledger) -> Problems:
+    """No fault ends a session long before its first TTL has passed, and neither may the release of a lock."""
+    if hold["call"] == "OpenSession" and hold.get("lost", math.inf) - hold["began"] < hold["ttl_ms"] * 1000 / 2:
+        yield f"lost the session of {hold['key']} within half of its TTL"
+
+
 def attachment(update: Json, _: Ledger) -> Problems:
     """An update keeps a key's session."""
     if not update["attached"]:

@@ -49,6 +49,7 @@ void HoldContendedLock(const Actor& actor);
 void HoldFreeLock(const Actor& actor);
 void HoldLeadership(const Actor& actor);
 void HoldSession(const Actor& actor);
+void HoldSharedSession(const Actor& actor);
 void HoldLease(const Actor& actor);
 void ObserveLeaders(const Actor& actor);
 

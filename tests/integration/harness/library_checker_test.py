@@ -7,6 +7,7 @@ from harness.library.ledger import DATA, ELECTION, PROCLAIMED
 from harness.neighbours.health import Health
 
 A, B1, B2, C = (DATA + name for name in ("a", "b/1", "b/2", "c"))
+LOCK, MEMBER = "lib/shared/twice", "lib/shared"
 ALL = [DATA, "lib/data0"]
 VERSIONS = {
     A: [[2, "100"], [6, "200"]],
@@ -15,6 +16,8 @@ VERSIONS = {
     C: [[5, "500"], [6, "501"], [11, "700"]],
     ELECTION: [[10, "one"], [13, None], [14, "two"], [15, "usurper"]],
     PROCLAIMED: [[12, "new"], [13, None]],
+    MEMBER: [[1, "member"], [13, None]],
+    LOCK: [[8, "former"], [9, None], [10, "current"], [13, None]],
     "lib/large/twice": [[8, "800"], [9, "800"]],
 }
 AT_5 = [[A, "100", 2], [B1, "300", 3], [B2, "400", 4], [C, "500", 5]]
@@ -79,7 +82,13 @@ HOLD = {
     "held": 13_000,
     "notices": 1,
     "lost_after_release": True,
+    "stopped_by_on_lost": True,
+    "stopped_by_release": True,
 }
+SESSION = HOLD | {"call": "OpenSession", "key": MEMBER, "value": "member", "index": 1}
+SHARED = HOLD | {"call": "AcquireLock", "key": LOCK, "member": MEMBER, "held": 0}
+FORMER = SHARED | {"value": "former", "index": 8, "kept_through": 8}
+CURRENT = SHARED | {"value": "current", "index": 10, "kept_through": 15}
 LEADERS = {"f": "leaders", "leaders": [[0, ""], [10, "one"], [10, "new"], [14, "two"]]}
 END = {"f": "end", "stuck": [], "held": []}
 LATER = {"began": 6500}
@@ -131,6 +140,11 @@ CORRECT = [
     APPLIED,
     COPY,
     HOLD,
+    SESSION,
+    SESSION | {"ttl_ms": 10, "lost": 13_000},
+    FORMER,
+    CURRENT,
+    GUARDED | {"guard": [LOCK, 10]},
     LEADERS,
 ]
 
@@ -231,6 +245,13 @@ BROKEN = {
         ("after it released", HOLD | {"lost_after_release": False}),
         ("healthy", HOLD | {"lost": 13_000}),
         ("no longer held", GUARDED | {"guard": [A, 2]}),
+        ("no longer held", GUARDED | {"guard": [LOCK, 8]}),
+        ("shared session continued", FORMER | {"kept_through": 9}),
+        ("lost() false", SESSION | {"held": 13_001}),
+        ("half of its TTL", SESSION | {"lost": 13_000}),
+        ("before it stopped the token", HOLD | {"stopped_by_on_lost": False}),
+        ("had not stopped the token", HOLD | {"stopped_by_release": False}),
+        ("while lost() was false", HOLD | {"stopped_early": True}),
         ("after on_lost", GUARDED | {"after_loss": True}),
         ("did not follow", LEADERS | {"leaders": [[14, "two"], [10, "one"]]}),
         ("did not follow", LEADERS | {"leaders": [[14, "new"]]}),

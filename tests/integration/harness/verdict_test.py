@@ -89,6 +89,8 @@ RECORDED = {
     "run-not-stopped": ("A write of the library", "library-writes:"),
     "steps-hold-nothing": ("A write of the library", "library-writes:"),
     "never-resent": ("A write of the library", "library-writes:"),
+    "release-ignores-token": ("The library misreported a lock", "library-holds:"),
+    "waiter-key-stays": ("The library left a wait", "library-ends:"),
     "no-wait-after-notice": (STALE, "strong:stale-read linearizable:stale-read"),
     "ignored-notice": (STALE, "strong:stale-read linearizable:stale-read"),
     "local-at-any-age": (STALE, "strong:stale-read linearizable:stale-read"),
