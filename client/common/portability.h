@@ -14,11 +14,14 @@
 #include <algorithm>
 #include <array>
 #include <cerrno>
+#include <chrono>
+#include <condition_variable>
 #include <csignal>
 #include <cstddef>
 #include <cstdint>
 #include <cstring>
 #include <ctime>
+#include <mutex>
 
 #if defined(__linux__) && !defined(QUORATE_POSIX_ONLY)
 #define QUORATE_USE_LINUX 1
@@ -205,6 +208,27 @@ inline void KeepLoaded([[maybe_unused]] const void* address) {
   if (::dlopen(object.dli_fname, RTLD_LAZY | RTLD_NOLOAD | RTLD_NODELETE) == nullptr) {
     ::dlerror();  // Clears the message, which the application would take for its own.
   }
+#endif
+}
+
+// Waits on the monotonic clock. `mutex` must be locked. Returns false at the deadline, and true
+// after a notification or a spurious wake-up. timed_wait.h says why the standard call is only the
+// fallback.
+inline bool WaitUntil(std::condition_variable& changed, std::mutex& mutex,
+                      std::chrono::steady_clock::time_point deadline) {
+#if QUORATE_USE_GLIBC(30)
+  const std::chrono::nanoseconds time = deadline.time_since_epoch();
+  const auto seconds = std::chrono::floor<std::chrono::seconds>(time);
+  timespec until{};
+  until.tv_sec = seconds.count();
+  until.tv_nsec = (time - seconds).count();
+  return ::pthread_cond_clockwait(changed.native_handle(), mutex.native_handle(), CLOCK_MONOTONIC,
+                                  &until) == 0;
+#else
+  std::unique_lock lock(mutex, std::adopt_lock);
+  const std::cv_status status = changed.wait_until(lock, deadline);
+  static_cast<void>(lock.release());
+  return status == std::cv_status::no_timeout;
 #endif
 }
 

@@ -5,27 +5,15 @@
 // but they are inline, and the linker may choose the copy that the user's program has compiled.
 #pragma once
 
-#include <pthread.h>
-
 #include <chrono>
 #include <condition_variable>
-#include <ctime>
 #include <mutex>
+
+#include "client/common/portability.h"
 
 namespace quorate {
 
-// `mutex` must be locked. Returns false at the deadline, and true after a notification or a
-// spurious wake-up.
-inline bool WaitUntil(std::condition_variable& changed, std::mutex& mutex,
-                      std::chrono::steady_clock::time_point deadline) {
-  const std::chrono::nanoseconds time = deadline.time_since_epoch();
-  const auto seconds = std::chrono::floor<std::chrono::seconds>(time);
-  timespec until{};
-  until.tv_sec = seconds.count();
-  until.tv_nsec = (time - seconds).count();
-  return ::pthread_cond_clockwait(changed.native_handle(), mutex.native_handle(), CLOCK_MONOTONIC,
-                                  &until) == 0;
-}
+using portability::WaitUntil;
 
 // Waits until `done` returns true, or for `time`. Returns the last result of `done`.
 template <typename Predicate>

@@ -61,6 +61,15 @@ class Fields(unittest.TestCase):
         )
         self.assertEqual(self.connection.get(self.counter, deadline_ms=DEADLINE_MS).value, b"4")
 
+    def test_a_guard_revision_must_be_that_of_the_guard_key(self):
+        def put(seq, key, attach=False, **guard):
+            return self.write(wire.in_session(wire.put_command(key, b"", attach), self.session, seq, **guard))
+
+        token = put(1, b"lock", attach=True).mod_index
+        self.assertEqual(put(2, b"k", guard_key=b"lock", guard_revision=token).code, Code.OK)
+        self.assertEqual(put(3, b"k", guard_key=b"lock", guard_revision=token - 1).code, Code.SESSION_EXPIRED)
+        self.assertEqual(put(4, b"k", guard_revision=token).code, Code.INVALID)
+
     def test_a_sent_backup_is_recorded(self):
         update_backups, sent_at_us, index = 29, 5, 3
         self.assertTrue(self.write(wire.encode((update_backups, wire.encode((sent_at_us, 1), (index, 7))))).ok)

@@ -73,7 +73,8 @@ class Portability(unittest.TestCase):
 
 class TimedWaits(unittest.TestCase):
     def test_none_can_follow_the_wall_clock(self):
-        sources = [file for file in CLIENT.rglob("*") if file.suffix in (".h", ".cc")]
+        """The header's fallback is for other systems than glibc."""
+        sources = [file for file in CLIENT.rglob("*") if file.suffix in (".h", ".cc") and file != HEADER]
         self.assertGreater(len(sources), 100)
         found = [f"{file}: {name}" for file in sources for name in timed_waits_in(file.read_text("utf-8"))]
         self.assertEqual(found, [], "use the waits of client/common/timed_wait.h")
