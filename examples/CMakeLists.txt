@@ -7,7 +7,7 @@ function(quorate_example name source)
 endfunction()
 
 foreach(example hello sessions_across_processes sla lock_with_fencing election coroutine_pipeline spans follow_configuration
-                bank_transfer job_queue)
+                bank_transfer job_queue fleet)
   quorate_example(${example} ${example}.cc)
 endforeach()
 # GCC reports a false mismatch for Boost's coroutine frames if it inlines only one of operator new and operator delete.

@@ -33,7 +33,15 @@ WORKLOADS = ("mixed", "append", "idempotent", "bank", "lock", "watch", "expiry")
 EXAMPLES = {path.stem: f"example_{path.stem}" for path in sorted(ROOT.glob("examples/*.cc"))}
 EXAMPLES["over_http"] = f"{sys.executable} {ROOT}/examples/over_http.py"
 # A full search of each of these takes 60 runs or more.
-LONG_EXAMPLES = ("bank_transfer", "coroutine_pipeline", "election", "job_queue", "lock_with_fencing", "over_http")
+LONG_EXAMPLES = (
+    "bank_transfer",
+    "coroutine_pipeline",
+    "election",
+    "fleet",
+    "job_queue",
+    "lock_with_fencing",
+    "over_http",
+)
 # What a run that did not give up must print. The other examples check themselves. hello prints the errors of its reads.
 EXPECTED = {
     "hello": "eventual: (world|[A-Z_]{4})",
