@@ -19,7 +19,7 @@ constexpr std::chrono::milliseconds kHolderPollInterval{1000};
 }  // namespace
 
 LockMonitor::LockMonitor(const std::shared_ptr<Core>& core)
-    : core_(core), timer_(core->strand().executor()) {}
+    : core_(core), client_gate_(core->callbacks().operations), timer_(core->strand().executor()) {}
 
 void LockMonitor::Add(const Session& session, std::string key, std::uint64_t fencing_token) {
   HeldLock lock{.session = StateOf(session),
@@ -30,10 +30,6 @@ void LockMonitor::Add(const Session& session, std::string key, std::uint64_t fen
                     [self = shared_from_this(), lock = std::move(lock)]() mutable {
                       self->Schedule(std::move(lock));
                     });
-}
-
-void LockMonitor::AddClientGate(Callback<void()>& callback) const {
-  if (const auto core = core_.lock()) AddGate(callback, core->callbacks().operations);
 }
 
 void LockMonitor::ExecuteInBackground(CallPtr transaction) const {

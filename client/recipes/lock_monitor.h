@@ -9,6 +9,7 @@
 #include <vector>
 
 #include "client/call/call.h"
+#include "client/call/callback_gate.h"
 #include "quorate/session.h"
 
 namespace quorate::internal {
@@ -22,7 +23,8 @@ class LockMonitor : public std::enable_shared_from_this<LockMonitor> {
   // Follows the key until the session is lost or its last handle is gone.
   void Add(const Session& session, std::string key, std::uint64_t fencing_token);
   // Makes the callback end when the client is closed, as that of an opened session does.
-  void AddClientGate(Callback<void()>& callback) const;
+  void AddClientGate(Callback<void()>& callback) const { AddGate(callback, client_gate_); }
+  bool client_closed() const { return client_gate_->closed(); }
   // Executes a transaction whose result is not needed.
   void ExecuteInBackground(CallPtr transaction) const;
   // Cancels the timer, which would keep the loop running. Must be called on the loop.
@@ -44,6 +46,7 @@ class LockMonitor : public std::enable_shared_from_this<LockMonitor> {
   bool CheckKey(HeldLock& lock, const std::vector<Item>& items) const;
 
   const std::weak_ptr<Core> core_;
+  const CallbackGatePtr client_gate_;
   // These are used only on the loop.
   boost::asio::steady_timer timer_;
   std::deque<HeldLock> new_locks_;  // the timer is armed unless this is empty
