@@ -56,7 +56,7 @@ Result<T> Wait(boost::asio::io_context& loop, const std::shared_ptr<Core>& core,
   const bool has_effect = call->has_effect();
   auto waiting = std::make_shared<Waiting<Result<T>>>();
   Submit(core, std::move(call),
-         Handler<T>([waiting](Result<T> result) { waiting->Set(std::move(result)); }));
+         Handler<T>([waiting](Result<T>&& result) { waiting->Set(std::move(result)); }));
   if (auto result = waiting->Take(timeout + kLoopGrace)) return *std::move(result);
   return std::unexpected(LoopNotRunningError(has_effect));
 }

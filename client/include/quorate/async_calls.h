@@ -465,6 +465,12 @@ class AsyncCalls {
  protected:
   struct IoThread;
 
+  // handler.h gives the reason.
+#pragma GCC diagnostic push
+#if !defined(__clang__)
+#pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
+#endif
+
   // Starts a call once its handler is known. cancel_after sets its timer on this executor.
   template <typename T>
   struct Starter {
@@ -531,6 +537,8 @@ class AsyncCalls {
     std::shared_ptr<internal::Core> core;
     boost::asio::io_context* loop;
   };
+
+#pragma GCC diagnostic pop
 
   class WatchOperation;
   class MirrorOperation;

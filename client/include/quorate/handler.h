@@ -42,6 +42,13 @@ class CallbackScope {
 
 }  // namespace internal
 
+// GCC 16 wrongly warns of a handler that takes a std::expected by value and moves it on. This
+// setting also covers the handlers that are inlined here.
+#pragma GCC diagnostic push
+#if !defined(__clang__)
+#pragma GCC diagnostic ignored "-Wmaybe-uninitialized"
+#endif
+
 // Called at most once. Handlers of up to kInlineBytes need no allocation.
 template <typename T>
 class Handler {
@@ -133,5 +140,7 @@ class Handler {
   alignas(std::max_align_t) std::byte storage_[kInlineBytes];
   const Table* table_ = nullptr;
 };
+
+#pragma GCC diagnostic pop
 
 }  // namespace quorate
