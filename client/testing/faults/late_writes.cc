@@ -39,7 +39,7 @@ void LateWrites::AwaitTurn(std::uint64_t write) {
     const Clock::time_point turn =
         held.calls_left > 0 ? limit : std::min(limit, held.last_call + kQuietTime);
     held.is_released = Clock::now() >= turn;
-    if (!held.is_released) WaitUntil(changed_, mutex_, turn);
+    if (!held.is_released) quorate::WaitUntil(changed_, mutex_, turn);
   }
 }
 
@@ -54,8 +54,8 @@ void LateWrites::BeforeCall(CallKind kind, const CallText& text) {
   for (auto& [number, held] : held_) held.Count(kind, text);
   changed_.notify_all();
   // The write may never end, for example if it waits for a lock.
-  WaitFor(changed_, lock, kSlowCall,
-          [&] { return stopped_ || std::ranges::none_of(held_, is_under_way); });
+  quorate::WaitFor(changed_, lock, kSlowCall,
+                   [&] { return stopped_ || std::ranges::none_of(held_, is_under_way); });
   std::erase_if(held_, is_under_way);
 }
 

@@ -47,7 +47,7 @@ void ReadQueue(const ExchangePtr& exchange, const kv::ListsPtr& lists, kv::Query
       view->revision = state->certificate.applied_index;
       view->proof = *state;
     }
-    kv::Execute(view, query, {{query.read.keys}}, [view, done](Result<RangeResult> result) {
+    kv::Execute(view, query, {{query.read.keys}}, [view, done](Result<RangeResult>&& result) {
       if (!result) return done(std::unexpected(std::move(result.error())));
       done(QueueState{std::move(result->items), view->proof.position(), view->proof.certificate});
     });

@@ -117,7 +117,7 @@ void Resign(const ExchangePtr& exchange, pb::ResignRequest& request) {
 void ReadLeader(const ExchangePtr& exchange, const kv::ListsPtr& lists, const Range& queue,
                 int attempts) {
   const Level level = exchange->requested_level.value_or(exchange->strong_level);
-  ReadQueue(exchange, lists, {FirstInQueue(queue)}, level, [=](Result<QueueState> head) {
+  ReadQueue(exchange, lists, {FirstInQueue(queue)}, level, [=](Result<QueueState>&& head) {
     // A compaction can pass the state while it is read.
     if (!head && head.error().code == ErrorCode::kCompacted && attempts > 1) {
       return ReadLeader(exchange, lists, queue, attempts - 1);

@@ -298,7 +298,7 @@ void ReadOnlyTxn::Read(const pb::RangeRequest& request, pb::ResponseOp& response
   response.mutable_response_range();
   Execute(
       view_, std::move(query), {part},
-      [self = shared_from_this(), &response, named_revision](Result<RangeResult> result) {
+      [self = shared_from_this(), &response, named_revision](Result<RangeResult>&& result) {
         if (!result) return self->OnError(result.error(), named_revision);
         self->current_ = std::max(self->current_, self->view_->revision);
         FillResponse(std::move(*result), *self->exchange_->keys, response);

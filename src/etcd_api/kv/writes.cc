@@ -212,7 +212,7 @@ void WritingTxn::ReadDeferred(std::size_t position) {
   };
   Execute(
       view_, operation.query, outcome_->PartsOf(operation),
-      [self = shared_from_this(), &operation, position](Result<RangeResult> result) {
+      [self = shared_from_this(), &operation, position](Result<RangeResult>&& result) {
         if (!result) return self->OnReadFailed(result.error());
         FillResponse(std::move(*result), *self->exchange_->keys, *operation.response);
         self->ReadDeferred(position + 1);
