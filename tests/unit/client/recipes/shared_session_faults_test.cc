@@ -165,11 +165,12 @@ TEST_P(SharedSessionLoses, AReleaseInTheBackground) {
   ExpectRecovery(Step::kRelease, Acquire(key_));
 }
 
+// The release continues although the program keeps the handle.
 TEST_P(SharedSessionLoses, AReleaseThatTimesOut) {
-  Lock holder = Acquire(key_);
+  const Lock holder = Acquire(key_);
   faults_.Lose(Step::kRelease, GetParam());
   EXPECT_EQ(CodeOf(client_.CloseSession(holder.session())), ErrorCode::kDeadline);
-  ExpectRecovery(Step::kRelease, std::move(holder));
+  ExpectRecovery(Step::kRelease);
 }
 
 TEST_P(SharedSessionLoses, AReleaseThatIsCancelled) {

@@ -165,6 +165,33 @@ TEST_F(SharedSession, ATimeoutOrACancellationLeavesOnlyTheHolder) {
   ExpectSessionLives();
 }
 
+// Only the operation refers to the options' Cancellation by then.
+TEST_F(SharedSession, AStopTokenEndsAnAsynchronousWait) {
+  const Lock holder = AcquireAsOther(key_);
+  std::stop_source stop;
+  auto waiter = Enqueue(client_, {.cancellation = stop.get_token(), .session = session_});
+  stop.request_stop();
+  EXPECT_EQ(CodeOf(waiter.get()), ErrorCode::kCancelled);
+  EXPECT_TRUE(Eventually([&] { return KeysOf(key_).size() == 1; }));
+  ExpectSessionLives();
+}
+
+TEST_F(SharedSession, AReleaseIsNotCancelledByItsOwnToken) {
+  const Lock lock = Acquire(key_);
+  EXPECT_EQ(CodeOf(client_.CloseSession(lock.session(), {.cancellation = lock.stop_token()})),
+            std::nullopt);
+  EXPECT_TRUE(KeysOf(key_).empty());
+}
+
+TEST_F(SharedSession, ADeposedLeaderRemovesItsValue) {
+  ElectedLeader leader = client_.Campaign(key_, "first", {.session = session_}).value();
+  ASSERT_TRUE(client_.Proclaim(leader, "proclaimed"));
+  ASSERT_TRUE(other_.Put(key_, "an ordinary key"));
+  leader.Resign();
+  EXPECT_TRUE(Eventually([&] { return KeysOf(key_).size() == 1; }));
+  EXPECT_EQ(other_.Get(key_).value().value, "an ordinary key");
+}
+
 TEST_F(SharedSession, AReleasedAcquisitionCannotWriteOrReleaseAgain) {
   const Lock first = Acquire(key_);
   ASSERT_TRUE(client_.CloseSession(first.session()));
