@@ -19,7 +19,8 @@ std::string DescribeCallbackFailure(std::string_view callback) {
 
 void PrintWarning(std::string_view text) {
   // std::print would throw if the write failed, and std::cerr would flush the program's std::cout.
-  std::fputs(std::format("quorate client: {}\n", text).c_str(), stderr);
+  const std::string line = std::format("quorate client: {}\n", text);
+  std::fwrite(line.data(), 1, line.size(), stderr);
 }
 
 }  // namespace

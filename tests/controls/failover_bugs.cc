@@ -6,7 +6,7 @@
 #include <variant>
 #include <vector>
 
-#include "quorate/options.h"
+#include "client/types/member_options.h"
 #include "raft/raft.h"
 #include "src/gateway/message/load.h"
 #include "tests/controls/linked_bugs.h"
