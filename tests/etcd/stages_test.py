@@ -5,6 +5,7 @@ import contextlib
 import http.client
 import json
 import secrets
+import re
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
@@ -169,7 +170,9 @@ class SmallMemory(StagesTest):
         whole = total(node, "quorate_etcd_call_duration_seconds_sum")
         self.assertTrue(0.8 * whole < waited(node, operation="get") <= whole, (waited(node), whole))
         self.assertGreater(total(node, STAGE_SECONDS, stage="memory"), 1)
-        self.assertRegex(self.cluster.logs(), r"slow request.*get-\d+.*because=(memory|gateway)")
+        # The node writes its log on another thread.
+        logged = re.compile(r"slow request.*get-\d+.*because=(memory|gateway)")
+        wait_until(lambda: logged.search(self.cluster.logs()), 2, self.cluster.logs)
         self.assertIn("`memory`", wait_until(lambda: self.findings().get("LONG WAITS"), 10, self.findings))
 
 
