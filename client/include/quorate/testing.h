@@ -7,6 +7,10 @@
 // It works with any test framework. Failures throw std::runtime_error.
 #pragma once
 
+// clang-format off
+#include "quorate/toolchain.h"  // first, so that an old compiler reports only its error
+// clang-format on
+
 #include <chrono>
 #include <cstdint>
 #include <memory>
