@@ -9,7 +9,7 @@ namespace quorate::check {
 namespace {
 
 constexpr std::uint32_t kNone = std::numeric_limits<std::uint32_t>::max();
-constexpr int kMaxStartEdges = 300;
+constexpr std::size_t kMaxStartEdges = 300;
 
 // For edges sorted by `from`: the position of each node's first edge, followed by the edge count.
 std::vector<std::uint32_t> EdgeOffsets(const std::vector<Edge>& edges, std::uint32_t nodes) {
@@ -142,6 +142,22 @@ class CyclicSubgraph {
   std::vector<std::uint32_t> offsets_;  // see EdgeOffsets()
 };
 
+// If there are too many, prefers the edges that lead furthest back in the history. One old read
+// puts all the edges since then on cycles, but only its own is on a short one.
+std::vector<Edge> StartEdges(const CyclicSubgraph& subgraph, const CycleSpec& spec) {
+  std::vector<Edge> starts;
+  for (const Edge& edge : subgraph.edges()) {
+    const bool may_begin = spec.one_anti_dependency ? edge.kind == Dependency::kReadWrite
+                                                    : edge.kind != Dependency::kRealTime;
+    if (may_begin) starts.push_back(edge);
+  }
+  if (starts.size() <= kMaxStartEdges) return starts;
+  std::ranges::stable_sort(starts, {},
+                           [](const Edge& edge) { return std::int64_t{edge.to} - edge.from; });
+  starts.resize(kMaxStartEdges);
+  return starts;
+}
+
 }  // namespace
 
 std::vector<Edge> FindCycle(const DependencyGraph& graph, const CycleSpec& spec) {
@@ -149,17 +165,13 @@ std::vector<Edge> FindCycle(const DependencyGraph& graph, const CycleSpec& spec)
   const CyclicSubgraph subgraph(graph,
                                 spec.kinds | (spec.one_anti_dependency ? anti_dependency : 0));
   std::vector<Edge> best;
-  int tries = 0;
-  for (const Edge& edge : subgraph.edges()) {
-    const bool may_begin = spec.one_anti_dependency ? edge.kind == Dependency::kReadWrite
-                                                    : edge.kind != Dependency::kRealTime;
-    if (!may_begin) continue;
+  for (const Edge& edge : StartEdges(subgraph, spec)) {
     std::vector<Edge> path = subgraph.ShortestPath(edge.to, edge.from, spec.kinds);
     if (!path.empty() && (best.empty() || subgraph.Length(path) + 1 < subgraph.Length(best))) {
       path.insert(path.begin(), edge);
       best = std::move(path);
     }
-    if (subgraph.Length(best) == 2 || ++tries == kMaxStartEdges) break;
+    if (subgraph.Length(best) == 2) break;
   }
   return best;
 }

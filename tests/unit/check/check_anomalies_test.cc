@@ -88,6 +88,19 @@ TEST(Anomalies, AreShownByFewTransactions) {
   EXPECT_EQ(found->operations.size(), 2U);
 }
 
+// Each transaction in between lies on a longer cycle.
+TEST(Anomalies, OfAVeryOldReadKeepTheirName) {
+  std::string text = Together({"[[:append x 1]]"});
+  for (int i = 0; i < 400; ++i) {
+    text += Together({"[[:r " + std::to_string(i) + " []]]"});
+    text += Together({"[[:append " + std::to_string(i) + " 1]]"});
+  }
+  const auto found = FindAnomaly(Read(text + Together({"[[:r x []]]"})));
+  ASSERT_TRUE(found);
+  EXPECT_EQ(found->cause, "G-single-realtime");
+  EXPECT_EQ(found->operations.size(), 2U);
+}
+
 // Transactions that ran one after the other, some of which saw an older state than they should.
 class RandomRun {
  public:
