@@ -14,7 +14,8 @@ quorate_library(quorate_checkers
   invariants/error_tally.cc invariants/follower_faults.cc invariants/sick_follower.cc
   invariants/catch_up.cc invariants/failover.cc invariants/slow_reads.cc
   invariants/rollbacks.cc invariants/watch.cc invariants/white_box.cc
-  isolation/anomalies.cc isolation/cycles.cc isolation/dependencies.cc isolation/serializability.cc
+  isolation/anomalies.cc isolation/cycles.cc isolation/dependencies.cc isolation/read_sources.cc
+  isolation/serial_order.cc isolation/serializability.cc
   linearizability/growing_set.cc linearizability/linearizability.cc linearizability/lookahead.cc linearizability/possible_values.cc
   linearizability/shown_registers.cc linearizability/shrink.cc linearizability/stale_read.cc linearizability/stepper.cc
   report/report.cc)

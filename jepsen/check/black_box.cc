@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "jepsen/check/isolation/anomalies.h"
+#include "jepsen/check/isolation/serial_order.h"
 #include "jepsen/check/invariants/findings.h"
 #include "jepsen/check/linearizability/growing_set.h"
 #include "jepsen/check/history/sentence.h"
@@ -110,6 +111,13 @@ struct Decision {
   std::optional<SetConflict> conflict;
 };
 
+Decision ToDecision(SerialOrderResult found) {
+  if (found.verdict != Verdict::kInvalid) return {found.verdict, found.placements, 0, {}};
+  const std::vector<std::uint32_t>& proof = found.conflict.transactions;
+  return {found.verdict, found.placements, proof.front(),
+          SetConflict{{proof.begin(), proof.end()}, std::move(found.conflict.sentence)}};
+}
+
 Decision Decide(History& history, Stepper& stepper, const Partition& partition,
                 const Budget& budget) {
   if (history.model == Model::kSet) {
@@ -117,6 +125,10 @@ Decision Decide(History& history, Stepper& stepper, const Partition& partition,
     if (!conflict) return {};
     const std::size_t first = conflict->operations.front();
     return {Verdict::kInvalid, 0, first, std::move(conflict)};
+  }
+  if (history.model == Model::kMultiRegister) {
+    auto found = FindSerialOrder(history, partition.operations, budget);
+    if (found) return ToDecision(std::move(*found));
   }
   const Linearization found = Linearize(stepper, history.values, partition.operations, budget);
   return {found.verdict, found.configurations, found.stuck_at, {}};
@@ -139,7 +151,8 @@ Outcomes DecideAll(History& history, Stepper& stepper, std::vector<Partition> op
     std::vector<Partition> again;
     for (Partition& partition : open) {
       Budget budget = Budget::For(turn, options.memory_limit);
-      budget.deadline = std::min(budget.deadline, all.deadline);
+      // Each turn restarts the search, which is only worthwhile while other objects wait.
+      budget.deadline = open.size() == 1 ? all.deadline : std::min(budget.deadline, all.deadline);
       Decision decision = Decide(history, stepper, partition, budget);
       found.configurations += decision.configurations;
       if (decision.verdict == Verdict::kInvalid) {

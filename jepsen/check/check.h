@@ -6,7 +6,8 @@
 //   black_box.h       searches for an order of the operations that explains the results, with:
 //   linearizability/  stepper.h (the models), linearizability.h (the search), shrink.h (a minimal
 //                     counterexample), growing_set.h (replaces the search for sets)
-//   isolation/        transaction anomalies (anomalies.h) and phantoms (serializability.h)
+//   isolation/        transaction anomalies (anomalies.h), serial orders (serial_order.h) and
+//                     phantoms (serializability.h)
 //   invariants/       white_box.h: all other checkers, one per file. They order the operations by
 //                     the applied index in each response.
 //   other_readings.h  tells whether a verdict depends on an assumption, such as the initial value

@@ -6,44 +6,10 @@
 
 #include "jepsen/check/check.h"
 #include "jepsen/check/linearizability/stepper.h"
+#include "tests/unit/check/all_orders.h"
 
 namespace quorate::check::check_black_box_test {
 namespace {
-
-// Tries every order of every subset that leaves out only what has no answer.
-class AllOrders {
- public:
-  explicit AllOrders(const std::vector<Operation>& operations, Stepper& stepper)
-      : operations_(operations), stepper_(stepper), done_(operations.size()) {}
-
-  bool Exists(State state) {
-    bool all = true;
-    for (std::size_t i = 0; i < operations_.size(); ++i) {
-      if (done_[i]) continue;
-      all = all && operations_[i].returned == kNever;
-      if (!MayBeNext(i)) continue;
-      const auto next = stepper_.Step(state, operations_[i]);
-      if (!next) continue;
-      done_[i] = true;
-      const bool exists = Exists(*next);
-      done_[i] = false;
-      if (exists) return true;
-    }
-    return all;
-  }
-
- private:
-  bool MayBeNext(std::size_t i) const {
-    for (std::size_t j = 0; j < operations_.size(); ++j) {
-      if (!done_[j] && j != i && operations_[j].returned < operations_[i].invoked) return false;
-    }
-    return true;
-  }
-
-  const std::vector<Operation>& operations_;
-  Stepper& stepper_;
-  std::vector<bool> done_;
-};
 
 // What a client might have seen, or not, of few values: so that about half of all histories are
 // possible.
@@ -167,6 +133,12 @@ TEST_P(AgainstAllOrders, Agrees) {
     History history = RandomHistory(GetParam(), random).Make(2 + random() % 6);
     Stepper stepper(history);
     const bool expected = AllOrders(history.operations, stepper).Exists(stepper.Initial());
+    // Check() uses the general search only for some transactions.
+    if (GetParam() == Model::kMultiRegister) {
+      ASSERT_EQ(Linearize(stepper, history.values, history.operations, Budget{}).verdict,
+                expected ? Verdict::kValid : Verdict::kInvalid)
+          << "history " << i;
+    }
     const Report report = Check(history, {});
     ASSERT_EQ(report.checkers.front().verdict, expected ? Verdict::kValid : Verdict::kInvalid)
         << "history " << i;
