@@ -178,7 +178,7 @@ void NoteOtherOrder(History& history, const CheckOptions& options, Report& repor
         "the verdict assumes that all times come from one clock. In the order of the lines, " +
         OtherOutcome(verdict));
   } else {
-    report.AddCaveat(ReliesOn("ignoring times that go back slightly", verdict),
+    report.AddCaveat(ReliesOn("ignoring times that go back", verdict),
                      ". In the order of the times, " + OtherOutcome(verdict));
   }
 }

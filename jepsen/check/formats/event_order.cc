@@ -30,6 +30,10 @@ std::size_t Slot(Time position) {
 struct TimeSpread {
   Time step_back = 0;  // the most by which an event is older than one on an earlier line
   Time duration = 0;
+
+  bool is_jitter() const {
+    return step_back <= std::min(kMaxJitterNs, duration / kMinDurationPerJitter);
+  }
 };
 
 TimeSpread SpreadOf(const std::vector<Time>& moments) {
@@ -102,12 +106,12 @@ std::vector<Time> Inverted(const std::vector<Time>& permutation) {
 }
 
 // Leaves `moments` sorted.
-void ResolveContradiction(History& history, const TimeSpread& spread) {
+void ResolveContradiction(History& history, bool lines_decide) {
   const std::vector<TimedEvent> events = TimedEventsOf(history);
   std::vector<Time> sorted = SortedByTime(events);
   std::ranges::sort(history.moments);
   if (!ChangesPrecedence(events, sorted)) return;
-  if (spread.step_back <= std::min(kMaxJitterNs, spread.duration / kMinDurationPerJitter)) {
+  if (lines_decide) {
     history.other_order = Inverted(sorted);
     return;
   }
@@ -132,18 +136,21 @@ void PlaceFaults(History& history, std::span<const FaultEvent> fault_events) {
 
 }  // namespace
 
-void OrderEvents(History& history, std::span<const FaultEvent> fault_events) {
+void OrderEvents(History& history, std::span<const FaultEvent> fault_events, EventClock clock) {
   std::vector<Time>& moments = history.moments;
   const TimeSpread spread = SpreadOf(moments);
   const bool is_usable = HasUsableTimes(history);
-  if (spread.step_back > 0 && is_usable) ResolveContradiction(history, spread);
+  const bool was_set_back = clock == EventClock::kWall && !spread.is_jitter();
+  if (spread.step_back > 0 && is_usable) {
+    ResolveContradiction(history, spread.is_jitter() || was_set_back);
+  }
   if (spread.step_back > 0 && !is_usable) {
     CountCaveat(history.caveats,
                 "times that contradict the order of the lines were ignored, because some are "
                 "missing or go back within an operation");
   }
   PlaceFaults(history, fault_events);
-  if (!is_usable || spread.duration < 1'000) return moments.clear();
+  if (!is_usable || was_set_back || spread.duration < 1'000) return moments.clear();
   const Time first = moments.front();
   for (Time& moment : moments) moment = (moment - first) / 1'000;
 }

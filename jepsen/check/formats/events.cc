@@ -378,10 +378,10 @@ void EventHistory::MakeTransactions() {
   Note(Function::kTransaction);
 }
 
-bool EventHistory::Finish() {
+bool EventHistory::Finish(EventClock clock) {
   history_.format = Format::kEvents;
   history_.end = pairing_.now();
-  OrderEvents(history_, fault_events_);
+  OrderEvents(history_, fault_events_, clock);
   if (index_goes_back_ && history_.moments.empty()) {
     CountCaveat(history_.caveats, "an :index that contradicts the order of the lines was ignored");
   }

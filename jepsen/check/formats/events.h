@@ -37,7 +37,7 @@ class EventHistory {
   void AddCaveat(std::string_view what, std::uint64_t line);
   // After the last event: what the operations mean together. False: error() says why, and
   // error_line() where.
-  bool Finish();
+  bool Finish(EventClock clock);
   History Take() { return std::move(history_); }
 
   std::size_t size() const { return history_.operations.size(); }

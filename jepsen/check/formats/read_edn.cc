@@ -51,7 +51,7 @@ ReadResult ReadEdn(ByteStream& stream, const ReadOptions& options, EdnReader::Sy
   if (edn.PeekDatum() >= 0 || !edn.error().empty()) {
     return Malformed(edn.line_number(), "unexpected data after the end of the history");
   }
-  if (!events.Finish()) return Malformed(events.error_line(), events.error());
+  if (!events.Finish(EventClock::kMonotonic)) return Malformed(events.error_line(), events.error());
   return events.Take();
 }
 

@@ -42,7 +42,7 @@ class Log {
     return Add(event, line.is_old, time, number);
   }
 
-  bool Finish() { return events_.Finish() || Says(events_.error()); }
+  bool Finish() { return events_.Finish(EventClock::kWall) || Says(events_.error()); }
   History Take() { return events_.Take(); }
   bool is_old() const { return saw_old_; }
   std::size_t size() const { return events_.size(); }

@@ -187,12 +187,24 @@ TEST(Logs, LoseNoOperationSilently) {
   EXPECT_EQ(Headline(writes + " 3 {:valid? true,\n :process 1, :type :ok :f :read}\n"), "valid");
   EXPECT_EQ(Headline(writes + op(6, "1", ":read\t1", "my.logger")),
             "valid, but lines that resemble operations were skipped");
-  EXPECT_TRUE(Has(Headline(writes + op(2, "1", ":read\t1")), "valid, but the events were ordered"));
   EXPECT_TRUE(Has(Headline("INFO  jepsen.util - 0 :invoke :cas [nil 1]\n"
                            "INFO  jepsen.util - 0 :fail :cas [nil 1]\n"
                            "INFO  jepsen.util - 0 :invoke :write 1\n"
                            "INFO  jepsen.util - 0 :ok :write 1\n"),
                   "INVALID, but the verdict assumes that each failed cas"));
+}
+
+TEST(Logs, KeepTheirOrderIfTheClockIsSetBack) {
+  const auto op = [](int second, const std::string& process, const std::string& rest) {
+    return Logged(second, "jepsen.util", process + "\t:invoke\t" + rest) +
+           Logged(second + 1, "jepsen.util", process + "\t:ok\t" + rest);
+  };
+  const std::string writes = op(0, "0", ":write\t1") + op(4, "0", ":write\t2");
+  const std::string caveat = ", but the verdict relies on ignoring times that go back";
+  EXPECT_EQ(Headline(writes + op(2, "1", ":read\t2")), "valid" + caveat);
+  EXPECT_EQ(Headline(writes + op(2, "1", ":read\t1")), "INVALID" + caveat);
+  EXPECT_EQ(Headline(writes + op(2, "1", ":read\t3") + op(6, "1", ":write\t3")).substr(0, 7),
+            "INVALID");
 }
 
 TEST(Evidence, IsCheckedRejectedOrReported) {
