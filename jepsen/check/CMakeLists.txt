@@ -3,7 +3,7 @@
 quorate_library(quorate_checkers
   black_box.cc check.cc corpus.cc other_readings.cc unchecked.cc
   formats/byte_stream.cc formats/convert.cc formats/edn.cc formats/event_order.cc formats/events.cc
-  formats/json_scanner.cc formats/log_line.cc
+  formats/json_scanner.cc formats/log_line.cc formats/missing_values.cc
   formats/model_operations.cc formats/nemesis_events.cc formats/pairing.cc formats/read_edn.cc formats/read_log.cc
   formats/read_quorate.cc formats/readers.cc
   history/circumstances.cc history/history.cc history/sentence.cc history/value_table.cc history/versions.cc

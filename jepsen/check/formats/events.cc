@@ -189,6 +189,7 @@ bool EventHistory::Invoke(const Event& event, std::int64_t process, Function fun
   Operation* operation = pairing_.Invoke(process, line);
   if (operation == nullptr) return Says(pairing_.error());
   operation->function = function;
+  if (event.map != nullptr) missing_values_.Invoked(*operation, *event.map);
   if (!TakeKey(event, *operation)) return false;
   if (const Edn* value = Untupled(event.value)) operation->value = ArgumentOf(function, *value);
   Note(function);
@@ -199,6 +200,7 @@ bool EventHistory::Complete(const Event& event, std::int64_t process, Function f
                             Outcome outcome) {
   Operation* operation = pairing_.Complete(process, function, outcome);
   if (operation == nullptr) return Says(pairing_.error());
+  if (event.map != nullptr) missing_values_.Completed(*operation, *event.map);
   operation->compared_unequal =
       event.fail_is_unequal && outcome == Outcome::kFail && function == Function::kCas;
   if (outcome != Outcome::kOk) return true;
@@ -247,6 +249,7 @@ void EventHistory::CompareArguments(const Edn& completed, Operation& operation) 
 bool EventHistory::Drained(const Event& event, std::int64_t process) {
   Operation* operation = pairing_.Complete(process, Function::kDequeue, Outcome::kOk);
   if (operation == nullptr) return Says(pairing_.error());
+  if (event.map != nullptr) missing_values_.Completed(*operation, *event.map);
   if (!TakeKey(event, *operation)) return false;
   const Edn* elements = Untupled(event.value);
   operation->drains = true;
@@ -379,6 +382,7 @@ void EventHistory::MakeTransactions() {
 }
 
 bool EventHistory::Finish(EventClock clock) {
+  if (const auto problem = missing_values_.Find()) return Says(problem->message, problem->line);
   history_.format = Format::kEvents;
   history_.end = pairing_.now();
   OrderEvents(history_, fault_events_, clock);

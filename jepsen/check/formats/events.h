@@ -9,6 +9,7 @@
 
 #include "jepsen/check/formats/edn.h"
 #include "jepsen/check/formats/event_order.h"
+#include "jepsen/check/formats/missing_values.h"
 #include "jepsen/check/formats/nemesis_events.h"
 #include "jepsen/check/formats/pairing.h"
 #include "jepsen/check/formats/readers.h"
@@ -26,11 +27,13 @@ struct Event {
   // A :fail says that the operation took place and compared unequal (Jepsen's logs of 2014).
   bool fail_is_unequal = false;
   const Edn* index = nullptr;
+  const Edn* map = nullptr;  // the whole event, if its fields have names
 };
 
 class EventHistory {
  public:
-  explicit EventHistory(const ReadOptions& options) : options_(options), pairing_(history_), nemesis_(history_) {}
+  explicit EventHistory(const ReadOptions& options)
+      : options_(options), pairing_(history_), nemesis_(history_), missing_values_(history_) {}
 
   // False: error() says why.
   bool Add(const Event& event, std::uint64_t line);
@@ -79,6 +82,7 @@ class EventHistory {
   History history_;
   Pairing pairing_;
   NemesisEvents nemesis_;
+  MissingValues missing_values_;
   std::vector<FaultEvent> fault_events_;
   std::int64_t last_index_ = 0;
   bool index_goes_back_ = false;

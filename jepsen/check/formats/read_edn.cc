@@ -16,7 +16,7 @@ bool Add(EventHistory& events, const Edn& datum, std::uint64_t line, std::string
   }
   const Event event{datum.Find("process"), datum.Find("type"), datum.Find("f"),
                     datum.Find("value"),   datum.Find("key"),  datum.Find("time"),
-                    false, datum.Find("index")};
+                    false, datum.Find("index"), &datum};
   if (events.Add(event, line)) return true;
   error = events.error();
   return false;

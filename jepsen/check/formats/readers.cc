@@ -9,6 +9,7 @@
 #include <cstring>
 #include <utility>
 
+#include "jepsen/check/formats/json_scanner.h"
 #include "jepsen/check/formats/model_operations.h"
 
 namespace quorate::check {
@@ -17,6 +18,19 @@ namespace {
 constexpr std::size_t kLookedAt = 4096;
 
 enum class Seen { kNothing, kOwn, kEdn, kJson, kLog, kCompressed, kOther };
+
+// Whether the first JSON object names Quorate's format. `text` may end within that object.
+bool StartsWithHeader(std::string_view text) {
+  const std::string padded = std::string(text) + std::string(ByteStream::kSlack, '\0');
+  JsonScanner json(std::string_view(padded).substr(0, text.size()));
+  if (!json.EnterObject()) return false;
+  std::string_view word;
+  for (bool first = true; json.NextKey(word, first);) {
+    if (word == "format") return json.String(word) && word.starts_with("quorate-history");
+    if (!json.Skip()) break;
+  }
+  return false;
+}
 
 // What the first bytes are: JSON's maps begin with {", and ours have a header; EDN begins with a
 // bracket, a comment or a tag. Logs begin with anything, but name their loggers; history.txt with a
@@ -33,8 +47,7 @@ Seen Recognise(std::string_view text) {
   if (inner != std::string_view::npos && text[inner] == '{') {
     const std::size_t first = text.find_first_not_of(" \t\r\n", inner + 1);
     if (first != std::string_view::npos && text[first] != '"') return Seen::kEdn;
-    const bool is_event = text.find("\"process\"") != std::string_view::npos &&
-                          text.find("\"format\"") == std::string_view::npos;
+    const bool is_event = text.contains("\"process\"") && !StartsWithHeader(text);
     return inner > 0 || is_event ? Seen::kJson : Seen::kOwn;
   }
   if (std::string_view("[(;#").find(text.front()) != std::string_view::npos) return Seen::kEdn;

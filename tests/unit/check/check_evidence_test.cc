@@ -1,7 +1,9 @@
 // The histories of other systems: evidence is checked, or the first line says that it was not.
 #include <gtest/gtest.h>
 
+#include <format>
 #include <string>
+#include <string_view>
 #include <utility>
 
 #include "jepsen/check/check.h"
@@ -138,6 +140,47 @@ TEST(Values, OfKeywordsDifferFromStrings) {
   ReadOptions options;
   options.initial = ":a";
   EXPECT_EQ(Headline(Done("cas", "[:a :b]") + Done("read", ":b"), options), "valid");
+}
+
+// The two JSON lines of a call. `invoked` and `completed` are further fields, each after a comma.
+std::string JsonCall(std::string_view f, std::string_view invoked, std::string_view completed,
+                     std::string_view outcome = "ok") {
+  const auto line = [&](std::string_view type, std::string_view fields) {
+    return std::format(R"({{"process":0,"type":"{}","f":"{}"{}}})", type, f, fields) + '\n';
+  };
+  return line("invoke", invoked) + line(outcome, completed);
+}
+
+TEST(Values, InAnotherFieldAreAnError) {
+  const std::string write = JsonCall("write", R"(,"value":1)", "");
+  for (const char* f : {"put", "write", "cas", "append", "enqueue", "transfer", "txn"}) {
+    const std::string error = Checked(write + JsonCall(f, R"(,"key":1,"val":1,"node":2)", ""));
+    EXPECT_TRUE(Has(error, "file:3: the "));
+    EXPECT_TRUE(Has(error, "rename the field that holds it (found :val, :node)"));
+  }
+  EXPECT_TRUE(Has(Checked(write + JsonCall("write", "", "", "info")), "the write has no :value"));
+  EXPECT_TRUE(Has(Checked(write + JsonCall("read", "", R"(,"output":2)")),
+                  "file:3: no :ok of a read has a :value: rename"));
+  EXPECT_TRUE(Has(Headline(JsonCall("add", R"(,"val":5)", "")), "valid, but the other fields"));
+}
+
+TEST(Values, MayBeOmittedWhereTheyAreNotNeeded) {
+  const std::string read = JsonCall("read", "", R"(,"value":1)");
+  const std::string write = JsonCall("write", "", R"(,"value":1)");
+  EXPECT_EQ(Headline(write + JsonCall("write", "", "", "fail") + read), "valid");
+  EXPECT_EQ(Headline(JsonCall("read", "", R"(,"node":2)") + write + read), "valid");
+  EXPECT_EQ(Headline(JsonCall("add", "", "") + read), "valid");
+}
+
+TEST(Formats, OnlyAHeaderSelectsQuorates) {
+  for (const char* fields : {R"(,"key":"format","value":1)", R"(,"format":"csv","value":1)",
+                             R"(,"value":{"format":"quorate-history-1"})"}) {
+    EXPECT_EQ(Headline(JsonCall("write", fields, "")), "valid") << fields;
+  }
+  EXPECT_EQ(Headline(R"({"workload":"register","format":"quorate-history-1"}
+{"op":1,"client":0,"f":"write","key":"process","value":1,"invoked":1,"returned":2,"type":"ok"}
+)"),
+            "valid");
 }
 
 TEST(BankTotals, AreCheckedOrReportedAsUnknown) {
