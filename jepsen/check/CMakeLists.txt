@@ -6,7 +6,8 @@ quorate_library(quorate_checkers
   formats/json_scanner.cc formats/log_line.cc formats/missing_values.cc
   formats/model_operations.cc formats/nemesis_events.cc formats/pairing.cc formats/read_edn.cc formats/read_log.cc
   formats/read_quorate.cc formats/readers.cc
-  history/circumstances.cc history/history.cc history/sentence.cc history/value_table.cc history/versions.cc
+  history/circumstances.cc history/empty_values.cc history/history.cc history/sentence.cc history/value_table.cc
+  history/versions.cc
   invariants/availability.cc invariants/calm.cc invariants/certificates.cc invariants/exactly_once.cc invariants/expiry.cc
   invariants/findings.cc invariants/freshness.cc invariants/index.cc invariants/local_reads.cc invariants/lock.cc invariants/refusals.cc invariants/session_rejections.cc
   invariants/values_bank.cc invariants/values_register.cc invariants/values_set.cc invariants/values_sum.cc invariants/increment_search.cc

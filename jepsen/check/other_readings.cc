@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <string>
 #include <unordered_map>
 #include <unordered_set>
@@ -9,6 +10,7 @@
 #include <vector>
 
 #include "jepsen/check/black_box.h"
+#include "jepsen/check/history/empty_values.h"
 #include "jepsen/check/history/sentence.h"
 
 namespace quorate::check {
@@ -154,6 +156,23 @@ void NoteNilReads(History& history, const CheckOptions& options, Report& report)
                    example + ". With --nil-is-absent, " + OtherOutcome(result.verdict));
 }
 
+void NoteEmptyValues(History& history, const CheckOptions& options, Report& report) {
+  if (!FindEmptyValueUse(history).may_matter()) return;
+  const bool differs = history.empty_differs_from_absent;
+  // Telling the two apart can only make a history invalid.
+  if (differs == (report.verdict() == Verdict::kValid)) return;
+  const Value assumed = history.initial;
+  if (!options.read.initial) history.initial = kNil;
+  history.empty_differs_from_absent = !differs;
+  const Verdict verdict = SearchWithoutExplaining(history, options).verdict;
+  history.empty_differs_from_absent = differs;
+  history.initial = assumed;
+  if (verdict == report.verdict()) return;
+  report.AddCaveat(std::format("the verdict assumes that an empty value {} an absent key",
+                               differs ? "differs from" : "equals"),
+                   ". Otherwise, " + OtherOutcome(verdict));
+}
+
 // Only the logs of 2014 say that a failed cas compared unequal.
 void NoteFailedComparisons(History& history, const CheckOptions& options, Report& report) {
   if (report.violations.empty()) return;
@@ -191,6 +210,7 @@ void NoteOtherReadings(History& history, const CheckOptions& options, Report& re
   limited.time_limit = std::min(options.time_limit, kTimePerAlternative);
   NoteInitialValue(history, limited, report);
   NoteNilReads(history, limited, report);
+  NoteEmptyValues(history, limited, report);
   NoteFailedComparisons(history, limited, report);
   NoteOtherOrder(history, limited, report);
 }

@@ -11,6 +11,7 @@
 
 #include "jepsen/check/formats/json_scanner.h"
 #include "jepsen/check/formats/model_operations.h"
+#include "jepsen/check/history/empty_values.h"
 
 namespace quorate::check {
 namespace {
@@ -156,6 +157,8 @@ ReadResult ReadStream(ByteStream& stream, const std::string& name, const ReadOpt
   if (auto valid = ValidateOperations(history); !valid) {
     return says(Malformed(0, std::move(valid.error())));
   }
+  history.empty_differs_from_absent = FindEmptyValueUse(history).shows_difference();
+  if (history.empty_differs_from_absent && !options.initial) history.initial = kNil;
   return result;
 }
 

@@ -4,6 +4,7 @@
 //   history.h       operations and faults
 //   value_table.h   interned keys and values
 //   caveat.h        evidence that was skipped or reinterpreted
+//   empty_values.h  whether a history tells an empty value from an absent key
 //   versions.h      the transactions and key versions of the model `ranges`
 //   sentence.h      descriptions of operations for people
 #pragma once
@@ -227,6 +228,8 @@ struct History {
   Value initial = kNil;
   // An `ok` read of nil says "unknown" and is skipped (knossos). Never applies to transactions.
   bool nil_reads_are_unknown = false;
+  // In the models of text. See empty_values.h.
+  bool empty_differs_from_absent = false;
 
   bool IsSkippedNilRead(const Operation& op) const {
     return nil_reads_are_unknown && op.is_read() && op.ok() && op.result == kNil;

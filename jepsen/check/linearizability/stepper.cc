@@ -92,9 +92,11 @@ std::string Stepper::Show(State state) const {
   }
 }
 
-// In models of text, an absent key and an empty one are the same.
+// In models of text, an absent key and an empty one are the same, unless the history tells them
+// apart.
 bool Stepper::SameScalar(Value a, Value b) const {
   if (a == b) return true;
+  if (history_.empty_differs_from_absent) return false;
   const bool text = history_.model == Model::kAppend || history_.model == Model::kKv;
   return text && (a == kNil || a == empty_) && (b == kNil || b == empty_);
 }

@@ -183,6 +183,31 @@ TEST(Formats, OnlyAHeaderSelectsQuorates) {
             "valid");
 }
 
+TEST(Values, ThatAreEmptyDifferFromAbsentKeysIfTheHistoryUsesBoth) {
+  const std::string empty = R"("")";
+  const std::string put = Done("put", empty);
+  const std::string absent = Done("get", "nil");
+  const std::string present = Done("get", "nil", empty);
+  const std::string create = Done("cas", R"([nil ""])");
+  const std::string invalid =
+      "INVALID, but the verdict assumes that an empty value differs from an absent key";
+  EXPECT_EQ(Headline(absent + put + present + Done("delete", "nil") + absent), "valid");
+  EXPECT_EQ(Headline(put + absent), invalid);
+  EXPECT_EQ(Headline(absent + present + put), invalid);
+  EXPECT_EQ(Headline(create + present), "valid");
+  EXPECT_EQ(Headline(create + create + present), invalid);
+  EXPECT_EQ(Headline(put + Done("put", R"("a")") + absent), "INVALID");
+}
+
+TEST(Values, ThatAreEmptyStandForAbsentKeysOtherwise) {
+  const std::string empty = Done("get", "nil", R"("")");
+  const std::string valid =
+      "valid, but the verdict assumes that an empty value equals an absent key";
+  EXPECT_EQ(Headline(empty + Done("put", R"("a")")), "valid");
+  EXPECT_EQ(Headline(empty + Done("put", R"("")")), valid);
+  EXPECT_EQ(Headline(empty + Done("get", "nil") + Done("put", R"("a")")), valid);
+}
+
 TEST(BankTotals, AreCheckedOrReportedAsUnknown) {
   const std::string transfer = Done("transfer", "[0 1 3]");
   const std::string after = Done("read", "{0 4, 1 4}");
