@@ -42,9 +42,10 @@ std::size_t MissingValues::PositionOf(const Operation& op) const {
 void MissingValues::Invoked(const Operation& op, const Edn& event) {
   if (event.Find("value") != nullptr) return;
   if (NeedsArgument(op.function)) {
-    writes_[PositionOf(op)] = {.line = op.number,
-                               .message = std::format("the {} has no :value in its :invoke or :ok{}",
-                                                      Name(op.function), RenamingHint(event))};
+    writes_[PositionOf(op)] = {
+        .line = op.number,
+        .message = std::format("the {} has no :value in its :invoke or :ok{}", Name(op.function),
+                               RenamingHint(event))};
   } else if (op.function == Function::kAdd && !IgnoredFields(event).empty()) {
     // It is legal, and adds 1 to a counter.
     CountCaveat(history_.caveats, "the other fields of an :add without a :value were ignored",
@@ -60,9 +61,9 @@ void MissingValues::Completed(const Operation& op, const Edn& event) {
   if (some_read_has_value_ || first_read_) return;
   const std::string hint = RenamingHint(event);
   if (hint.empty()) return;
-  first_read_ = Problem{
-      .line = op.number,
-      .message = std::format("no :ok of a {} has a :value{}", Name(op.function), hint)};
+  first_read_ =
+      Problem{.line = op.number,
+              .message = std::format("no :ok of a {} has a :value{}", Name(op.function), hint)};
 }
 
 std::optional<MissingValues::Problem> MissingValues::Find() const {
