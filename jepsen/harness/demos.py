@@ -309,7 +309,7 @@ def clock_skew(out):
             late = sum(seen.age(op) > op["max_age_us"] for op in reads)
             return [number(len(reads)), age(max(map(seen.age, reads), default=None)), number(late),
                     number(len(seen.leaders(begin, end)))]
-        done = "; ".join(f"{fault['detail']}, on node {' and '.join(map(str, fault['nodes']))}" for fault in seen.faults)
+        done = "; ".join(fault["detail"] for fault in seen.faults)
         return Story("Wall clock skew", [f"Faults: {done}. Reads that asked for data at most 200 ms old:"],
                      ["", "answered", "oldest answer", "older than 200 ms", "leaders"], phases(seen, figures),
                      ["A node measures staleness with its boot clock, which cannot be set. The wall clock does not affect "

@@ -18,6 +18,11 @@ LIBRARY = min(glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1") + glob.glob("/
               default=None)
 
 
+def clock_fault(clock, nodes, change):
+    ids = [node.id for node in nodes]
+    return Fault(ids, f"{clock} clock of node {', '.join(map(str, sorted(ids)))}: {change}")
+
+
 class _Clock(Nemesis):
     of = "clock"
 
@@ -47,7 +52,7 @@ class _Clock(Nemesis):
 
     def begin(self):
         self.nodes = self.random.sample(list(self.cluster), self.random.randint(1, len(self.cluster.nodes)))
-        return Fault([node.id for node in self.nodes], self.describe())
+        return clock_fault("wall", self.nodes, self.describe())
 
     def describe(self):
         raise NotImplementedError
@@ -83,7 +88,7 @@ class ClockJump(_Clock):
         seconds = self.random.choice((-86400, -600, -2, 2, 600, 86400))
         for node in self.nodes:
             self.shift(node, seconds)
-        return f"wall clock {seconds:+d} s"
+        return f"{seconds:+d} s"
 
 
 class ClockStrobe(_Clock):
@@ -91,7 +96,7 @@ class ClockStrobe(_Clock):
     help = "the wall clock of some nodes jumps back and forth many times a second"
 
     def describe(self):
-        return "wall clock back and forth by an hour"
+        return "back and forth by an hour"
 
     def step(self):
         for node in self.nodes:
@@ -107,7 +112,7 @@ class ClockRate(_Clock):
         rate = self.random.choice((0.1, 0.9, 2, 10))
         for node in self.nodes:
             self.shift(node, 0, rate)
-        return f"wall clock at {rate:g} of its speed"
+        return f"runs at {rate:g} of its speed"
 
     def end(self):
         for node in self.cluster:
@@ -121,7 +126,7 @@ class _BootClock(_hook.Hooked, Nemesis):
 
     def begin(self):
         self.nodes = self.victims()
-        return Fault([node.id for node in self.nodes], f"boot clock {self.describe()}")
+        return clock_fault("boot", self.nodes, self.describe())
 
     def victims(self):
         return self.some(self.random.randint(1, len(self.cluster.nodes)))

@@ -337,6 +337,7 @@ class EveryNemesis(unittest.TestCase):
     def test_clock_jump(self):
         for seed in range(50):
             self.begin("clock-jump", seed)
+            self.assertIn(f"of node {', '.join(map(str, sorted(self.fault.nodes)))}:", self.fault.detail)
             jump = int(re.search(r"[+-]\d+", self.fault.detail)[0])
             if abs(jump) >= 600:
                 break
