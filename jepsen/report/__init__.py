@@ -4,6 +4,7 @@ render.py     render(history, results, out), and the command line
 history.py    reads history.jsonl: columns of operations, faults, links, samples; tolerates damage and says so
 staleness.py  how old each read really was, beside what it promised
 causes.py     groups violations by cause, and gives each cause a headline
+lead.py       the violation that a report leads with
 injected.py   the headlines that each injected bug should produce
 properties.py the result of each property, such as linearizability
 evidence.py   finds the faults, crashes and successful writes of a history

@@ -193,9 +193,9 @@ def evidence(results: Json, violations: list[Json], cause: str) -> str:
     return next(iter(sentences + details), "") or "no details were recorded"
 
 
-def worst_first(violations: list[Json], history: History) -> list[Json]:
+def worst_first(violations: list[Json], history: History | None = None) -> list[Json]:
     """Sorts by cause. Within a cause, the stalest read comes first, and ties are ordered by time."""
-    ages = _measured_ages(history, {one["ops"][0] for one in violations if one["ops"]})
+    ages = _measured_ages(history, {one["ops"][0] for one in violations if one["ops"]}) if history else {}
 
     def place(one: Json) -> tuple[int, int, int]:
         age = ages.get(one["ops"][0], 0) if one["ops"] else 0

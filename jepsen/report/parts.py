@@ -94,7 +94,7 @@ def facts(history, files=()):
     again = words.repro(history)
     invitation = replay.invitation(history)
     command = (f'<p class="again"><span>{invitation}</span> <code id="again">{html.escape(again)}</code> '
-               f'<button id="copy" type="button">Copy</button></p>' if again else "")
+               f'<button id="copy" class="copy" type="button">Copy</button></p>' if again else "")
     return f"<dl>{shown}</dl>{command}"
 
 

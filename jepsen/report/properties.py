@@ -335,6 +335,14 @@ OTHERS = (
     ),
     Property("Small writes beside counts", "paced", "puts", "Counting transactions delay small writes only briefly"),
 )
+# These describe a user's program, or have a row only after a violation.
+OCCASIONAL_CHECKERS = ("program", "program-history", "clients", "identity")
+# The meaning of each property that some workload can show to hold.
+CATALOGUE = {
+    one.name: one.meaning
+    for one in (LINEARIZABILITY, SERIALIZABILITY, REAL_TIME, *OTHERS)
+    if one.checker not in OCCASIONAL_CHECKERS
+}
 
 
 def of(results: Json) -> list[Result]:

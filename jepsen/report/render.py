@@ -14,7 +14,7 @@ from pathlib import Path
 if not __package__:  # run as a file
     sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
-from report import causes, coverage, external, overview, parts, program, staleness, tables, words  # pylint: disable=wrong-import-position
+from report import causes, coverage, external, lead, overview, parts, program, replay, staleness, tables, words  # pylint: disable=wrong-import-position
 from report.history import LINK_STATES, MAX_NODES, MAX_OPS, as_text, count, read_history, read_results  # pylint: disable=wrong-import-position
 from report.pack import pack  # pylint: disable=wrong-import-position
 
@@ -60,13 +60,14 @@ def _assemble(history, drawn, results, violations, figures, problem, files):
     unfolded = words.verdict_of(results) != "valid" or "story" in results
     fields = {
         "TITLE": html.escape(_title(history, results)),
+        "LEAD": lead.tag(lead.sentence(results, violations)),
         "POLICY": f"default-src 'none'; img-src data:; script-src '{_sha256(script)}'; style-src '{_sha256(style)}'",
         "STYLE": style,
         "VERDICT": parts.verdict(history, results, violations, problem),
         "OVERVIEW": overview.draw(history, violations),
         "PROGRAM": program.section(history, results),
         "OBSERVED": external.section(history),
-        "FACTS": parts.facts(history, files),
+        "FACTS": parts.facts(history, files) + replay.shrunk(results),
         "STORY": parts.story(results),
         "NOTES": parts.notes(history, results),
         "PROPERTIES": tables.property_table(results),

@@ -32,7 +32,19 @@ def offer(history: History, at: int | None) -> str:
     if not is_exact(history):
         return ""
     label = "Debug the end of the test" if at is None else "Debug this moment"
-    return f'<details class="debug"><summary>{label}</summary><code>{html.escape(stop_command(history, at))}</code></details>'
+    command = _copyable(stop_command(history, at))
+    return f'<details class="debug"><summary>{label}</summary><p class="again">{command}</p></details>'
+
+
+def shrunk(results: causes.Json) -> str:
+    """Returns HTML, which is empty unless a search has shrunk the test."""
+    if not isinstance(command := results.get("shrunk"), str):
+        return ""
+    return f'<p class="again"><span>This shrunk test fails the same check</span> {_copyable(command)}</p>'
+
+
+def _copyable(command: str) -> str:
+    return f'<code>{html.escape(command)}</code> <button class="copy" type="button">Copy</button>'
 
 
 def lines(history: History, results: causes.Json, violations: list[causes.Json]) -> list[str]:

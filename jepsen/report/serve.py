@@ -9,6 +9,7 @@ import html
 import http.server
 import json
 import sys
+import time
 import urllib.parse
 from datetime import datetime, timezone
 from pathlib import Path
@@ -17,7 +18,7 @@ if not __package__:  # run as a file
     sys.path.insert(0, str(Path(__file__).resolve().parent.parent))
 
 from installation import COMMAND  # pylint: disable=wrong-import-position
-from report import causes, injected, words  # pylint: disable=wrong-import-position
+from report import causes, injected, lead, words  # pylint: disable=wrong-import-position
 from report.caveats import caveat_clause  # pylint: disable=wrong-import-position
 from report.history import as_text, count, read_results  # pylint: disable=wrong-import-position
 from report.parts import GLYPHS, total_violations, violations_of  # pylint: disable=wrong-import-position
@@ -26,6 +27,8 @@ DEPTH = 3  # directories below the given one in which runs are looked for
 MAX_RUNS = 2000
 HISTORY, SUMMARY = "history.jsonl", "summary.json"
 MAX_HEADER = 64 << 10
+STALE_SUMMARY = 60  # seconds. A running search rewrites its summary every 10 s.
+STATES = GLYPHS | {"running": "…", "unfinished": "?"}
 TYPES = {".html": "text/html; charset=utf-8", ".json": "application/json", ".jsonl": "text/plain; charset=utf-8",
          ".edn": "text/plain; charset=utf-8", ".log": "text/plain; charset=utf-8", ".sh": "text/plain; charset=utf-8",
          ".txt": "text/plain; charset=utf-8", ".history": "text/plain; charset=utf-8"}  # others are offered for download
@@ -37,7 +40,7 @@ body { margin: 0 auto; padding: 32px clamp(16px, 4vw, 64px); max-width: 1400px; 
 h1 { font-size: 28px; letter-spacing: -.02em; margin: 0 0 4px; } p { color: var(--soft); margin: 0 0 20px; overflow-wrap: anywhere; } a { color: var(--link); text-underline-offset: 3px; }
 ol { list-style: none; margin: 0; padding: 0; } li { display: grid; grid-template-columns: 110px minmax(0, 1fr); gap: 2px 12px; padding: 14px 0; border-top: 1px solid var(--line); overflow-wrap: anywhere; }
 li > b { font-size: 16px; } li > div > a:first-child, li > div > span:first-child { font-size: 16px; font-weight: 600; } small { display: block; color: var(--soft); font-size: 13.5px; margin-top: 3px; } small a { margin-right: 12px; color: var(--soft); white-space: nowrap; }
-.valid { color: var(--good); } .invalid { color: var(--bad); } .unknown { color: var(--unsure); } .why { color: var(--bad); }
+.valid { color: var(--good); } .invalid { color: var(--bad); } .unknown, .running, .unfinished { color: var(--unsure); } .why { color: var(--bad); }
 @media (max-width: 560px) { li { grid-template-columns: minmax(0, 1fr); } small a { display: inline-block; padding: 4px 0; } }
 """
 
@@ -93,14 +96,14 @@ def _row(root, run):
     facts += [f"{what} {as_text(header[key])}" for what, key in (("seed", "seed"), ("network", "backend")) if header.get(key) is not None]
     why = f'<small class="why">{html.escape(found)}</small>' if found else ""
     why += f'<small class="unknown">{kind.capitalize()}{html.escape(limits)}.</small>' if limits else ""
-    return (f'<li><b class="{kind}">{GLYPHS[kind]} {kind}</b><div>{shown}{why}<small>{html.escape(" · ".join(facts))}</small>'
+    return (f'<li><b class="{kind}">{STATES[kind]} {kind}</b><div>{shown}{why}<small>{html.escape(" · ".join(facts))}</small>'
             f"<small>{files}</small></div></li>")
 
 
 def _test(run, header):
     """Its page, verdict, title, findings and caveats."""
     results, problem = read_results(run / "results.json")
-    found = "not checked" if problem else _found(results)
+    found = "not checked" if problem else _found(run, results)
     return "report.html", words.verdict_of(results), words.title_of(header, results), found, caveat_clause(results)
 
 
@@ -111,14 +114,19 @@ def _search(run):
     found = summary["causes"] if isinstance(summary.get("causes"), dict) else {}
     bug = injected.outcome(as_text(summary.get("control", "")), found)
     title = f"search of {words.plural(count(summary.get('tests')) or 0, 'test')}" + (f". {bug[1]}" if bug else "")
-    return "summary.html", kind, title, "; ".join(map(causes.headline, found)), caveat_clause(summary)
+    limits = caveat_clause(summary)
+    if summary.get("running") is True:
+        state = "running" if time.time() - (run / SUMMARY).stat().st_mtime < STALE_SUMMARY else "unfinished"
+        kind, title, limits = (kind, f"{state} {title}", "") if kind == "invalid" else (state, title, "")
+    return "summary.html", kind, title, "; ".join(map(causes.headline, found)), limits
 
 
-def _found(results):
-    """The first broken promise, and how many more there are."""
+def _found(run, results):
+    """The violation that the report leads with, and how many more there are. Without a report, the ages of reads are unknown."""
     rows = violations_of(results)
     more = total_violations(results, rows) - 1
-    return rows[0]["sentence"] + (f" (and {more:,} more)" if more > 0 else "") if rows else ""
+    first = lead.sentence(results, causes.worst_first(rows))
+    return first and (lead.of_report(run / "report.html") or first) + (f" (and {more:,} more)" if more > 0 else "")
 
 
 def _date(header, run):

@@ -1,17 +1,20 @@
 #!/usr/bin/env python3
 """The figures, the text and the page of search --for, from handwritten results."""
 
+import dataclasses
 import json
 import tempfile
+import threading
 import unittest
 from pathlib import Path
+from unittest import mock
 
 import nemesis
 import situations
 from harness import BUG, INVALID, VALID
 from harness.plan import Plan
 from harness.simulation.trial import Trial
-from harness.timed_search import charts, families, page, service, summary, views
+from harness.timed_search import charts, failures, families, page, service, summary, views
 from harness.timed_search.service import Group, Tally
 from report import causes
 
@@ -192,6 +195,51 @@ class Views(unittest.TestCase):
             for shown in views.text(result), page.render(result):
                 self.assertEqual("Valid, but only 1 test finished" in shown, tests == 1)
             self.assertEqual('<h1 class="valid">Valid</h1>' in shown, tests > 1)
+
+    def test_a_cause_counts_every_test_that_had_it(self):
+        both = tried(2, checker="bounded")
+        both.results["checkers"] += [{"name": name, "valid": False, "checked": 1} for name in ("strong", "nodes")]
+        result = summed([tried(1, checker="bounded"), both])
+        self.assertEqual(result["causes"], {"bounded": 2, "strong": 1})
+        for expected in (f"{causes.CAUSES['bounded']} (2 tests)", "violated in 2"):
+            self.assertIn(expected, page.render(result))
+
+    def test_properties_that_no_test_checked_are_not_exercised(self):
+        result = summed([tried(1)])
+        missing = result["not_exercised"]["properties"]
+        self.assertLessEqual({"Fencing", "Strict serializability"}, set(missing))
+        self.assertFalse({"Linearizability", "No client crashes"} & set(missing))
+        self.assertIn("<li>Fencing", page.render(result).split('id="left-out"')[1])
+
+    def test_only_a_search_with_a_test_links_to_the_commands(self):
+        for tests in ([], [tried(1)]):
+            self.assertEqual('href="tests.jsonl"' in page.render(summed(tests)), bool(tests))
+
+    def test_a_running_search_is_not_yet_valid(self):
+        for tests, expected in (
+            ([], '<h1 class="unknown">Running<'),
+            (map(tried, range(summary.FEW_TESTS)), '<h1 class="unknown">Running<'),
+            ([tried(1, checker="strong")], '<h1 class="invalid">Invalid<'),
+        ):
+            self.assertIn(expected, page.render(summed(tests) | {"running": True, "interrupted": True}))
+
+    def test_the_shrunk_command_is_in_the_summary_and_the_report(self):
+        total, failed = summary.Summary(), tried(9, checker="strong")
+        failed = dataclasses.replace(failed, plan=dataclasses.replace(failed.plan, simulate=True))
+        for one in (*(tried(seed, checker="strong") for seed in range(5)), failed):
+            total.add(one, summary.describe(one))
+        with tempfile.TemporaryDirectory() as name, mock.patch.object(failures, "Shrinker") as shrinker:
+            shrinker().run.return_value = tried(77)
+            Path(name, "history.jsonl").write_text('{"format":"quorate-history-1"}\n')
+            Path(name, "results.json").write_text(json.dumps(failed.results | {"valid": False}))
+            command = failures.Failures(Path(name)).shrink_if_first(failed, Path(name), threading.Event())
+            report = Path(name, "report.html").read_text()
+        self.assertIn("--seed 77", command)
+        total.add_shrunk(summary.describe(failed), command)
+        result = summed([]) | total.to_json()
+        self.assertEqual([line["seed"] for line in result["failures"]], [9, 0, 1, 2, 3, 4])
+        for shown in views.text(result), page.render(result), report:
+            self.assertIn(command, shown)
 
     def test_the_injected_bug_is_named(self):
         for checker, expected in ((None, "Not found"), ("bounded", "Found")):

@@ -1,5 +1,6 @@
 """Saves and shrinks the failed tests of a search, within limits on disk space and time. Also saves one valid test."""
 
+import json
 import threading
 from collections import Counter
 from pathlib import Path
@@ -8,6 +9,8 @@ from harness import INVALID, VALID, outcome, test
 from harness.simulation import trial
 from harness.simulation.shrink import Shrinker
 from harness.timed_search.summary import command_of
+from report.history import read_results
+from report.render import render
 
 MAX_SAVED = 10  # for each verdict. One bug can fail hundreds of tests, whose commands suffice.
 EXAMPLE = "example"  # the directory of the valid test, so that seed-* matches only failures
@@ -30,12 +33,21 @@ class Failures:
         trial.save(tried, files, saved)
         return saved
 
-    def shrink_if_first(self, failed: trial.Trial, saved: Path, cancelled: threading.Event) -> None:
-        """Shrinking costs up to two dozen replays of a simulation, so later violations keep their length."""
+    def shrink_if_first(self, failed: trial.Trial, saved: Path, cancelled: threading.Event) -> str | None:
+        """Returns the shrunk command. It costs up to two dozen replays, so later violations keep their length."""
         with self._lock:
             if failed.code != INVALID or not failed.plan.simulate or self._has_shrunk:
-                return
+                return None
             self._has_shrunk = True
         shrunk = Shrinker(failed, lambda plan: trial.attempt(plan, cancelled)).run()
         outcome.write_repro(saved, shrunk.plan, "shrunk.sh")
-        test.say(f"seed {failed.plan.seed} was shrunk to:\n  {command_of(shrunk.plan)}")
+        command = command_of(shrunk.plan)
+        test.say(f"seed {failed.plan.seed} was shrunk to:\n  {command}")
+        _add_to_report(saved, command)
+        return command
+
+
+def _add_to_report(saved: Path, shrunk: str) -> None:
+    results = saved / "results.json"
+    results.write_text(json.dumps(read_results(results)[0] | {"shrunk": shrunk}) + "\n", encoding="utf-8")
+    render(saved / "history.jsonl", results, saved / "report.html")

@@ -35,7 +35,8 @@ def _left_out_link(summary: Json) -> str:
 
 
 def _header(summary: Json) -> str:
-    style, example = "unknown" if summary["caveats"] else summary["verdict"], summary["example"]
+    verdict, example = views.current_verdict(summary), summary["example"]
+    style = "unknown" if summary["caveats"] or verdict == "running" else verdict
     violated = escape("; ".join(views.properties_with(VIOLATED, summary)))
     reasons = "".join(
         f"<p><b>{escape(sentence)}</b></p>"
@@ -43,11 +44,12 @@ def _header(summary: Json) -> str:
     )
     notes = "".join(f"<p>{escape(note)}</p>" for note in (views.headline(summary), *summary["notes"]))
     report = _link(example, f"Full report of a valid test ({example['workload']})") if example else ""
+    commands = '<a href="tests.jsonl">Every test’s command</a>' if summary["tests"] else ""
     return (
         f"<header><small>Quorate partition tests</small>"
         f'<h1 class="{style}">{escape(views.qualified_verdict(summary))}</h1>'
         f'{reasons}{violated and f"<p>Violated: {violated}.</p>"}{notes}{_left_out_link(summary)}<nav>{report}'
-        '<a href="tests.jsonl">Every test’s command</a><a href="summary.json">These figures as JSON</a></nav></header>'
+        f'{commands}<a href="summary.json">These figures as JSON</a></nav></header>'
     )
 
 
@@ -72,11 +74,15 @@ def _tiles(summary: Json) -> str:
     return f'<div class="tiles">{links}</div>'
 
 
+def _shrunk(line: Json) -> str:
+    return f"<p>It was shrunk to:</p><code>{escape(line['shrunk'])}</code>" if "shrunk" in line else ""
+
+
 def _failure_list(lines: list[Json]) -> str:
     items = "".join(
         f'<li><b class="{line["verdict"]}">{line["verdict"]}</b>'
         f'<div>{_link(line, "{workload}, seed {seed}".format_map(line))}<p>{escape(line["detail"])}</p>'
-        f"<code>{escape(line['command'])}</code></div>"
+        f"<code>{escape(line['command'])}</code>{_shrunk(line)}</div>"
         for line in lines
     )
     return items and f"<ol>{items}</ol>"
@@ -155,10 +161,7 @@ def _situations(summary: Json) -> str:
 
 def _left_out(summary: Json) -> str:
     missing = summary["not_exercised"]
-    named = missing | {
-        "situations": [situations.CATALOGUE[name].text for name in missing["situations"]],
-        "properties": views.properties_with(NOT_CHECKED, summary),
-    }
+    named = missing | {"situations": [situations.CATALOGUE[name].text for name in missing["situations"]]}
     lists = {
         kind: "".join(f"<li>{escape(views.with_reason(name))}" for name in names)
         for kind, names in named.items()
@@ -214,7 +217,7 @@ def render(summary: Json) -> str:
 <meta charset="utf-8">
 <meta name="viewport" content="width=device-width, initial-scale=1">
 <link rel="icon" href="data:,">
-<title>Search: {summary["verdict"]} – Quorate</title>
+<title>Search: {views.current_verdict(summary)} – Quorate</title>
 <style>{serve.STYLE}{(PAGE / "search.css").read_text(encoding="utf-8")}</style>
 {_header(summary)}
 {body}</html>

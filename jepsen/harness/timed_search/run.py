@@ -17,6 +17,7 @@ from harness.timed_search import page, real_time, rotation, service, views
 from harness.timed_search.failures import Failures
 from harness.timed_search.summary import Json, Summary, describe
 from processes import undisturbed
+from report import lead
 
 PROGRESS_INTERVAL = 10  # seconds
 # A test is taken to hang if its history stops growing for this much real time, which must cover its final checks.
@@ -75,6 +76,7 @@ class TimedSearch:
         with test.interruptible():
             try:
                 with contextlib.suppress(KeyboardInterrupt):
+                    self._publish(interrupted=True, running=True)
                     self._follow({pool.submit(self._work, cores) for cores in jobs.cores}, seconds)
                     interrupted = False
             finally:
@@ -152,6 +154,7 @@ class TimedSearch:
         try:
             if saved := self._failures.save(tried, files):
                 line["directory"] = str(saved)
+                line["detail"] = lead.of_report(saved / "report.html") or line["detail"]
         except OSError:
             test.say(views.failure(line))  # On a full disk, this may be its only record.
             raise
@@ -162,4 +165,6 @@ class TimedSearch:
                 journal.write(json.dumps(line) + "\n")
         if saved and tried.code != VALID and not self._cancelled.is_set():
             test.say(views.failure(line))
-            self._failures.shrink_if_first(tried, saved, self._cancelled)
+            if shrunk := self._failures.shrink_if_first(tried, saved, self._cancelled):
+                with self._lock:
+                    self._summary.add_shrunk(line, shrunk)

@@ -86,7 +86,8 @@ class Summary:
         self._faults = Counter({name: 0 for name in nemesis.REGISTRY if name not in OUTSIDE_GUARANTEES})
         self._settings: Counter[str] = Counter()
         self._failures: list[Json] = []
-        self._causes: Counter[str] = Counter()  # tests by their most specific cause
+        self._causes: Counter[str] = Counter()  # A test counts for each of its causes.
+        self._leading_causes: set[str] = set()  # the most specific one of each test
         self._crashes: Counter[str] = Counter()
         self._caveats: Counter[str] = Counter()  # tests by the caveats of their checkers
         self._simulated, self._idle = 0.0, 0
@@ -117,6 +118,10 @@ class Summary:
             }
         )
 
+    def add_shrunk(self, line: Json, command: str) -> None:
+        """Moves the failure to the front, because it is the easiest to debug."""
+        self._failures = [line | {"shrunk": command}, *(one for one in self._failures if one != line)][:MAX_FAILURES]
+
     def add(self, tried: Trial, line: Json) -> None:
         self._verdicts[tried.code] += 1
         self._simulated += tried.seconds
@@ -127,7 +132,9 @@ class Summary:
             self._example = line
         if not tried.results:
             return
-        self._causes.update(list(causes.found(tried.results))[:1])
+        found = list(causes.found(tried.results))
+        self._causes.update(found)
+        self._leading_causes.update(found[:1])
         self._caveats.update(set(tried.results.get("caveats", ())))
         self._workloads[tried.plan.workload] += 1
         self._durations.setdefault(tried.plan.workload, []).append(line.get("took", 0))
@@ -157,7 +164,16 @@ class Summary:
             *(f"{caveat} in {plural(count, 'test')}" for caveat, count in sorted(self._caveats.items())),
         ]
 
+    def _property_rows(self) -> list[Json]:
+        absent = {
+            name: PropertyTotal(meaning)
+            for name, meaning in properties.CATALOGUE.items()
+            if name not in self._properties
+        }
+        return [{"name": name, **total.to_json()} for name, total in (self._properties | absent).items()]
+
     def to_json(self) -> Json:
+        rows = self._property_rows()
         counts = {
             "situations": {name: self._situations[name] for name in situations.CATALOGUE},
             "workloads": dict(self._workloads),
@@ -172,7 +188,7 @@ class Summary:
             "verdicts": {word.lower(): self._verdicts[code] for code, word in search.WORDS.items()},
             "simulated_seconds": round(self._simulated, 1),
             "failures": self._failures,
-            "causes": dict(self._causes.most_common()),
+            "causes": {cause: tests for cause, tests in self._causes.most_common() if cause in self._leading_causes},
             "crashes": dict(self._crashes),
             "unfinished": self._unfinished,
             "example": self._example,
@@ -181,10 +197,11 @@ class Summary:
             "grid": {
                 workload: {fault: dict(tests) for fault, tests in row.items()} for workload, row in self._grid.items()
             },
-            "properties": [{"name": name, **total.to_json()} for name, total in self._properties.items()],
+            "properties": rows,
             **counts,
             "not_exercised": {
-                kind: [name for name, count in named.items() if not count] for kind, named in counts.items()
+                **{kind: [name for name, count in named.items() if not count] for kind, named in counts.items()},
+                "properties": [row["name"] for row in rows if row["result"] == NOT_CHECKED],
             },
         }
 

@@ -40,10 +40,11 @@ def clock(seconds: float) -> str:
 
 def failure(line: Json) -> str:
     checkers = f" ({', '.join(line['checkers'])})" if line["checkers"] else ""
+    shrunk = f"\n  shrunk to: {line['shrunk']}" if "shrunk" in line else ""
     saved = f"\n  saved in {line['directory']}" if "directory" in line else ""
     return (
         f"{line['verdict'].upper()}: seed {line['seed']}, {line['workload']}{checkers}: "
-        f"{textwrap.shorten(line['detail'], 3 * WIDTH)}\n  {line['command']}{saved}"
+        f"{textwrap.shorten(line['detail'], 3 * WIDTH)}\n  {line['command']}{shrunk}{saved}"
     )
 
 
@@ -64,6 +65,8 @@ def is_simulated(summary: Json) -> bool:
 
 
 def headline(summary: Json) -> str:
+    if not summary["tests"] and summary["running"]:
+        return "No test had finished when the search wrote this page."
     if not summary["tests"]:
         return "No test finished, so no property was checked. Give the search more time."
     state = "was still running when it wrote this page" if summary["running"] else "was interrupted"
@@ -80,7 +83,14 @@ def bug(summary: Json) -> list[str]:
     return [f"{outcome[1]}."] if outcome else []
 
 
+def current_verdict(summary: Json) -> str:
+    """Only a violation is certain before the search ends."""
+    return "running" if summary["running"] and summary["verdict"] != "invalid" else str(summary["verdict"])
+
+
 def qualified_verdict(summary: Json) -> str:
+    if current_verdict(summary) == "running":
+        return "Running"
     return f"{summary['verdict'].capitalize()}{caveat_clause(summary)}"
 
 
@@ -156,6 +166,7 @@ def _findings(summary: Json) -> list[str]:
         *(one.text for one in situations.missing(summary["situations"], main_only=True)),
         *map(with_reason, missing["workloads"] + missing["faults"] + missing["settings"]),
         *(situations.CATALOGUE[name].text for name in missing["situations"] if name not in situations.MAIN),
+        *missing["properties"],
     ]
     violated = properties_with(VIOLATED, summary)
     return [

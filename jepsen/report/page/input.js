@@ -163,7 +163,7 @@ function listenToControls(app) {
   for (const button of document.querySelectorAll('[data-violation]')) {
     button.addEventListener('click', () => goToViolation(app, +button.dataset.violation));
   }
-  byId('copy')?.addEventListener('click', copyCommand);
+  for (const button of document.querySelectorAll('.copy')) button.addEventListener('click', () => copyCommand(button));
   filter(app);
 }
 
@@ -201,11 +201,11 @@ function find(app, text) {
   filter(app);
 }
 
-async function copyCommand() {
-  const code = byId('again');
+async function copyCommand(button) {
+  const code = button.previousElementSibling;
   try {
     await navigator.clipboard.writeText(code.textContent);
-    byId('copy').textContent = 'Copied';
+    button.textContent = 'Copied';
   } catch {
     getSelection().selectAllChildren(code); // no clipboard on file: in some browsers; then it is one key away
   }

@@ -79,9 +79,9 @@ class BrowserTest(unittest.TestCase):
         """A fingerprint of what the timeline shows."""
         return self.page.run("document.getElementById('base').toDataURL().length + document.getElementById('base').toDataURL().slice(-4000)")
 
-    def open_forged(self, lines, results=None):
+    def open_forged(self, lines, results=None, header=HEADER):
         history, found = self.path / "forged.jsonl", self.path / "forged.json"
-        history.write_text("".join(json.dumps(line) + "\n" for line in (HEADER, *lines)))
+        history.write_text("".join(json.dumps(line) + "\n" for line in (header, *lines)))
         found.write_text(json.dumps(results or {"valid": True}))
         render(history, found, self.path / "forged.html")
         self.page.size(1280, 800)
@@ -188,6 +188,14 @@ class Use(BrowserTest):
         self.assertTrue(self.is_in_window("#attempts"))
         self.page.key("Escape")
         self.assertEqual(self.text("#attempts"), "")
+
+    def test_each_command_has_its_own_copy_button(self):
+        header = {**HEADER, "simulated": True, "args": ["test", "--simulate"]}
+        violation = {"checker": "strong", "sentence": "wrong", "at": SECOND}
+        self.open_forged([{"end": 2 * SECOND}], {"valid": False, "violations": [violation], "shrunk": "shorter"}, header)
+        copied = self.page.run("(() => { const texts = []; navigator.clipboard.writeText = async (text) => texts.push(text); "
+                               "for (const button of document.querySelectorAll('.copy')) button.click(); return texts; })()")
+        self.assertRegex("\n".join(copied), r"--seed 42\nshorter\n.*--seed 42 --stop-at 1s$")
 
     def test_a_node_is_healthy_only_while_it_answers(self):
         self.open_forged([*sampled(1, 0, 2), *sampled(1, 4, 4.9), *sampled(1, 5, 5.1, "stopping"), *sampled(1, 6, 6.1, "unreachable"),

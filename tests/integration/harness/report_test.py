@@ -521,6 +521,25 @@ class Serve(ReportTest):
             (search / "summary.json").write_text(damaged)
             self.assertEqual(self.get("/")[0], 200)
 
+    def test_a_search_has_no_verdict_until_it_ends_or_finds_a_violation(self):
+        path = self.path / "summary.json"
+        for verdict, age, expected in (("valid", 0, "… running search of"), ("valid", 1000, "? unfinished search of"),
+                                       ("invalid", 0, "✕ invalid running search of")):
+            path.write_text(json.dumps({"verdict": verdict, "tests": 30, "running": True}))
+            os.utime(path, (path.stat().st_mtime - age,) * 2)
+            self.assertIn(expected, self.said(Page(self.get("/")[1])))
+
+    def test_leads_with_the_same_violation_as_the_report(self):
+        stalest = {**READ, "op": 2, "invoked": 900_000, "returned": 900_400}
+        violations = [{"checker": "certificates", "sentence": "a false age", "ops": [1]},
+                      {"checker": "bounded", "sentence": "a stale read", "ops": [1]},
+                      {"checker": "bounded", "sentence": 'the "stalest" <read>', "ops": [2]}]
+        page = self.page([HEADER, WRITE, READ, stalest], {"valid": False, "violations": violations})
+        self.assertIn('bound: the "stalest" <read>', self.said(page))
+        self.assertIn('the "stalest" <read> (and 2 more)', self.said(Page(self.get("/")[1])))
+        (self.path / "report.html").unlink()
+        self.assertIn("a stale read (and 2 more)", self.get("/")[1])
+
     def test_serves_nothing_else(self):
         for path in ("/secret", "/../etc/passwd", "/deep/run-1/../../secret", "/deep/run-1/%2e%2e/%2e%2e/secret", "/%00", "/deep", "/deep/run-1/none"):
             self.assertEqual(self.get(path)[0], 404, path)
