@@ -30,6 +30,9 @@ MAIN = {
     "write-repeated-after-restart",
 }
 
+# The first tests of a search must reach each situation of this area under faults.
+SHARED_WORK = "Shared work"
+
 AREAS = {
     "Elections": {
         "leader-change": "a leader change",
@@ -74,6 +77,7 @@ AREAS = {
         "dead-segments": "a crash that leaves obsolete log segments",
         "replaced-tail-recovered": "a restart with a replaced tail in the log",
         "segment-reused": "a reused log segment",
+        "permissions-pending": "a restart with unapplied changes of permissions",
     },
     "Database": {
         "flush": "a flushed memtable",
@@ -159,8 +163,19 @@ AREAS = {
         "cluster-clock-inherited": "a new leader that continues the cluster clock",
         "cluster-clock-gap": "a pause or clock jump that the cluster clock must skip",
     },
-    "Permissions": {
-        "permissions-pending": "a restart with unapplied changes of permissions",
+    SHARED_WORK: {
+        "reads-share-confirmation": "strong reads that share a confirmation",
+        "read-during-confirmation": "a strong read that must not use its node's confirmation in flight",
+        "port-reads-share-confirmation": "strong reads of the HTTP or etcd port that share a confirmation",
+        "port-read-during-confirmation": "a strong read of such a port while another one waits for its confirmation",
+        "port-confirmation-overdue": "a strong read of such a port that stops waiting for its confirmation",
+        "writes-share-proposal": "writes that enter the log together",
+        "renewal-awaits-batch": "a lease renewal that waits to share an append",
+        "appends-share-fsync": "appends that share an fsync",
+        "entries-share-apply": "entries that are applied together",
+        "streams-share-page": "event streams that share a request for changes",
+        "etcd-watches-share-feed": "etcd watches that share a feed",
+        "etcd-watch-during-state-read": "an etcd watch that must not use the read of the state in flight",
     },
     "Watches": {
         "watch-behind": "a watch that is behind the changes in memory",

@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/situation.h"
 #include "client/types/errors.h"
 #include "src/http_api/events.h"
 
@@ -176,6 +177,7 @@ void WatchHub::Next(const Range& range, const WatchOptions& options, Reader read
       Key(from.index, from.term, from.incarnation, from.cluster_id, options.previous, options.node,
           options.quiet.count(), options.max_age.count(), range.first, range.last));
   request->second.push_back(std::move(reader));
+  QUORATE_SITUATION_IF("streams-share-page", !is_new);
   if (!is_new) return;
   const auto arriving = std::make_shared<ArrivingWrite>();
   WatchOptions charged = options;

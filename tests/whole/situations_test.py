@@ -9,16 +9,18 @@ import unittest
 
 import situations
 from cluster import Cluster
-from harness import VALID
+from harness import VALID, command_line
 from processes import BIN, ROOT
 from simulation_support import SimulationTest, attempt
 
 # Another build times a seed differently, so a test runs with further seeds while one of its situations is missing.
 ROUNDS = 20
+FIRST_TESTS = 20  # of a search. Two slow cores run them in about two minutes
 SEEDS_PER_ROUND = 20  # of the Raft simulator, which needs about a second for them
 
 # No partition test restores a backup under running clients, so every search lists this as not exercised.
 BEYOND_REACH = {"client-restore-found"}
+SHARED_WORK = set(situations.AREAS[situations.SHARED_WORK])  # It has a test of its own.
 AFTER_LONG_OUTAGE = {"client-release-repeated", "client-observer-rereads"}
 OF_CLIENTS = {name for name in situations.CATALOGUE if name.startswith("client-")} - BEYOND_REACH
 
@@ -63,7 +65,7 @@ FROM_PARTITION_TESTS = {name for names in PARTITION_TESTS.values() for name in n
 
 
 def unreached(tests):
-    return {one.name for one in situations.missing(situations.total(tests))} - BEYOND_REACH
+    return {one.name for one in situations.missing(situations.total(tests))} - BEYOND_REACH - SHARED_WORK
 
 
 class Counters(unittest.TestCase):
@@ -135,6 +137,15 @@ class Coverage(SimulationTest):
     def test_no_counter_stays_at_zero(self):
         scripts = ["aged_read", "damaged_deadline", "held_renewals", "unflushed_permissions"]
         self.assert_all_reached(scripts, PARTITION_TESTS, SIMULATOR_TESTS, ROUNDS)
+
+    def test_the_first_tests_of_a_search_share_work_under_faults(self):
+        rotation, missing = command_line.rotation_of(command_line.parse(["search", "--for", "1"])), set(SHARED_WORK)
+        for plan in map(rotation.plan_of, range(1, FIRST_TESTS + 1)):
+            if missing and plan.nemeses:
+                done = attempt(" ".join(plan.arguments()))
+                self.assertEqual(done.code, VALID, (plan.arguments(), done.checkers, done.error))
+                missing = {name for name in missing if not done.results["situations"][name]}
+        self.assertEqual(missing, set())
 
     def test_a_set_without_faults_fails(self):
         with self.assertRaisesRegex(AssertionError, "install-interrupted.*log-replayed.*no test reached"):

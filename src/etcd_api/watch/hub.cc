@@ -2,12 +2,15 @@
 
 #include <algorithm>
 
+#include "base/situation.h"
+
 namespace quorate::etcd_api::watch {
 
 Hub::Pending Hub::ReadState(StateCallback done, std::uint64_t start) {
   auto callback = std::make_shared<const StateCallback>(std::move(done));
   state_readers_.push_back(callback);
   oldest_start_ = std::min(oldest_start_, start);
+  QUORATE_SITUATION_IF("etcd-watch-during-state-read", reading_state_);
   if (!reading_state_) StartStateRead();
   return callback;
 }
@@ -49,6 +52,8 @@ std::shared_ptr<Feed> Hub::Join(const Interest& interest, std::uint64_t position
   if (scope == nullptr) return nullptr;
   std::shared_ptr<Feed> feed = FindFeed(range, interest.previous);
   if (feed == nullptr) feed = FindFeed(*scope, interest.previous);
+  QUORATE_SITUATION_IF("etcd-watches-share-feed",
+                       feed != nullptr && position >= feed->window().after());
   if (feed != nullptr) return position >= feed->window().after() ? feed : nullptr;
   if (!caught_up) return nullptr;
   PruneFeeds();

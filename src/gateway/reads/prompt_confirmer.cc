@@ -2,6 +2,8 @@
 
 #include <boost/asio/post.hpp>
 
+#include "base/situation.h"
+
 namespace quorate::gateway {
 namespace {
 
@@ -16,6 +18,7 @@ void PromptConfirmer::Confirm(Target target, Clock::time_point expires, Done don
   const Clock::time_point now = Clock::now();
   const bool impatient = target == Target::kAnyNode;
   if (impatient && (overdue_ > 0 || now < slow_until_)) return done(nullptr);
+  QUORATE_SITUATION_IF("port-read-during-confirmation", !impatient_.empty());
   auto waiter = std::make_shared<Waiter>(Waiter{std::move(done), now + kPatience});
   if (impatient) impatient_.push_back(waiter);
   source_(expires, [weak = weak_from_this(), waiter](const Proof& proof) {
@@ -42,6 +45,7 @@ void PromptConfirmer::ReleaseOverdue() {
   for (; !impatient_.empty() && impatient_.front()->overdue <= now; impatient_.pop_front()) {
     Done done = std::exchange(impatient_.front()->done, nullptr);
     if (done == nullptr) continue;
+    QUORATE_SITUATION("port-confirmation-overdue");
     ++overdue_;
     Release(std::move(done), nullptr);
   }

@@ -3,6 +3,8 @@
 #include <boost/asio/post.hpp>
 #include <chrono>
 
+#include "base/situation.h"
+
 namespace quorate::gateway {
 namespace {
 
@@ -22,6 +24,7 @@ void ReadConfirmer::Confirm(Clock::time_point expires, Done done) {
     return done(nullptr);
   }
   next_.push_back(std::move(done));
+  QUORATE_SITUATION_IF("port-reads-share-confirmation", next_.size() > 1);
   if (next_.size() > 1) return;
   if (node_ == 0) return FindNode();
   boost::asio::post(loop_, [weak = weak_from_this()] {

@@ -7,6 +7,8 @@
 #include <string>
 #include <utility>
 
+#include "base/situation.h"
+
 namespace quorate::server {
 namespace {
 
@@ -32,6 +34,7 @@ void LogWriter::Enqueue(raft::AppendBatch&& batch) {
 void LogWriter::MaybeStartWrite() {
   if (writing_ || stopped_ || queue_.empty()) return;
   if (!deps_.disk.MayAttempt(DiskSpaceMonitor::Consumer::kLog)) return;
+  QUORATE_SITUATION_IF("appends-share-fsync", queue_.size() > 1);
   auto job = std::make_shared<Job>();
   job->batches = std::exchange(queue_, {});
   job->started = deps_.host.Now();
