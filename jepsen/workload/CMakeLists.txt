@@ -39,8 +39,8 @@ quorate_compile_as_one(quorate-job-queue)
 # The application of the workload `library`.
 add_executable(quorate-library
   library/actor.cc library/context.cc library/holders.cc library/main.cc library/readers.cc library/rewrites.cc
-  library/pipelines.cc library/touches.cc library/transactions.cc library/unversioned.cc library/watchers.cc
-  library/writers.cc)
+  library/handovers.cc library/pipelines.cc library/touches.cc library/transactions.cc library/unversioned.cc
+  library/watchers.cc library/writers.cc)
 target_link_libraries(quorate-library PRIVATE quorate_client nlohmann_json::nlohmann_json)
 quorate_compile_as_one(quorate-library)
 

@@ -18,6 +18,7 @@ inline constexpr const char* kElection = "lib/held/election";
 inline constexpr const char* kBallast = "library-ballast";
 inline constexpr const char* kUnversioned = "library-unversioned/";  // each with one writer
 inline constexpr const char* kSteps = "library-steps/";              // deleted in steps
+inline constexpr const char* kHandovers = "library-handovers/";      // locks with one waiter each
 
 // Under kData, in order. Some keys extend others, or directly follow a group of a listing.
 inline constexpr std::array kDataNames = {"a",     "a/1",   "a/1/x", "a/2", "a0",  "b/1",

@@ -26,7 +26,7 @@ struct RoleKind {
   int pause_ms;           // at most, between two rounds
 };
 
-constexpr std::array<RoleKind, 23> kRoles = {{
+constexpr std::array<RoleKind, 25> kRoles = {{
     {"a write", WriteOnce, 2, 200},
     {"a session's write", WriteInSession, 2, 200},
     {"a pipeline of writes", WritePipeline, 2, 600},
@@ -50,6 +50,8 @@ constexpr std::array<RoleKind, 23> kRoles = {{
     {"a lease keeper", HoldLease, 4, 200},
     {"an election's observer", ObserveLeaders, 2, 200},
     {"a session that locks share", HoldSharedSession, 2, 200},
+    {"the waiter of a released lock", AwaitHandovers, 4, 0},
+    {"the waiter of a released lock in a shared session", AwaitHandoversInSession, 4, 0},
 }};
 
 using Threads = std::vector<std::pair<const char*, std::future<void>>>;

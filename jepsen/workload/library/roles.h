@@ -53,4 +53,8 @@ void HoldSharedSession(const Actor& actor);
 void HoldLease(const Actor& actor);
 void ObserveLeaders(const Actor& actor);
 
+// handovers.cc. Their one round lasts for the whole test.
+void AwaitHandovers(const Actor& actor);
+void AwaitHandoversInSession(const Actor& actor);
+
 }  // namespace quorate::library
