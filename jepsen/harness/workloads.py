@@ -117,6 +117,7 @@ _ENTRIES = (
         "reads, writes, compare-and-set and deletes",
         model="register",
         controls={"etcd-stale-read": "serializable reads are presented as linearizable"},
+        varies_levels=True,
     ),
     _etcd(
         "etcd-transact",
@@ -210,6 +211,7 @@ _ENTRIES = (
             "never-resent": "a write that is safe to resend fails at its first unknown outcome",
             "release-ignores-token": "a release deletes the key of a later acquisition in its session",
             "waiter-key-stays": "a waiter leaves its key behind in a shared session",
+            "waits-for-itself": "a waiter whose acquisition has committed without a reply waits for its own lock",
         },
         history_prefix="lib/",
         retention="24h",

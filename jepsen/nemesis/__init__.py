@@ -168,7 +168,7 @@ GROUPS = {
     "mix": ("isolate-leader", "halves", "bridge", "one-way", "flaky", "lossy", "swizzle", "kill-one", "kill-leader", "kill-all",
             "pause-leader", "rolling-restart", "small-logs"),
     "stories": ("swap-quorum", "crash-points", "crash-at-switch", "bit-flips", "lost-replies", "leader-in-minority", "chase-leader",
-                "duel", "figure-eight", "orphan-change", "stale-leader", "bad-blocks", "old-copy"),
+                "duel", "figure-eight", "orphan-change", "stale-leader", "bad-blocks", "old-copy", "lost-snapshot"),
 }
 
 

@@ -17,6 +17,7 @@ EXPECTED = {
     "never-resent": ("library-writes",),
     "release-ignores-token": ("library-holds",),
     "waiter-key-stays": ("library-ends",),
+    "waits-for-itself": ("library-ends",),
     "no-wait-after-notice": ("stale-read",),
     "ignored-notice": ("stale-read",),
     "local-at-any-age": ("stale-read",),
@@ -38,6 +39,9 @@ EXPECTED = {
     "unwatched-threads": ("ready-but-failing", "availability"),
     "stalled-leader-stays": ("failover", "ready-but-failing"),  # the followers stay ready
     "never-gives-way": ("failover",),
+    "endless-transfer": ("failover", "ready-but-failing"),
+    "snapshot-offered-once": ("no-read", "no-write"),
+    "joined-confirmation": ("stale-read",),
     "port-never-races": ("slow-reads",),
     "no-races": ("slow-reads",),
     "expired-view": ("answers", "states", "replicas", "verify"),

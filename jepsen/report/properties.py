@@ -172,9 +172,7 @@ OTHERS = (
         "Errors are rare while one follower's fault is the only one",
     ),
     Property("Read latency beside a sick follower", "slow-reads", "reads", "A slow read soon asks another node"),
-    Property(
-        "Failover of a stalled leader", "failover", "faults", "Writes resume in time despite a hung file or a wrong MTU"
-    ),
+    Property("Failover time", "failover", "faults", "Writes resume in time after a crash, a hung file or a wrong MTU"),
     Property(
         "Eventual reads during partitions",
         "eventual-service",

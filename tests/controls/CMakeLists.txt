@@ -1,7 +1,7 @@
 # `quorated-controls`: the server with the known bugs of raft/injected_bugs.h, for `jepsen/run controls` only. The objects of
 # the simulator stand before the server's libraries, so that the linker has no need of the same parts from those.
 add_executable(quorated-controls main.cc handshake_bug.cc linked_bugs.cc memory_bugs.cc read_floor_bug.cc snapshot_bug.cc
-                                 failover_bugs.cc watch_bugs.cc)
+                                 confirmation_bug.cc failover_bugs.cc timer_bugs.cc watch_bugs.cc)
 # The linker prefers these builds to the libraries'. The first is the only file of the database with an injected bug. The second must
 # remain an object of its own, because memory_bugs.cc wraps one of its calls.
 set(own_objects ${PROJECT_SOURCE_DIR}/storage/state/db/state_reader.cc ${PROJECT_SOURCE_DIR}/src/memory/acquire.cc)
@@ -35,7 +35,10 @@ set(DRAIN_WATCHES _ZN7quorate7EtcdApi12DrainWatchesEv)
 set(GIVE_WAY _ZN7quorate6server7Replica7GiveWayEm)
 set(TRANSFER _ZN7quorate6server7Replica18TransferLeadershipEm)
 set(CLIENT_POOL _ZN7quorate7gateway10ClientPoolC1ERN5boost4asio10io_contextENS_13MemberOptionsERNS_8HttpLoadE)
-foreach(method GIVE_WAY TRANSFER CLIENT_POOL
+set(HANDING_OVER _ZNK7quorate4raft4Raft11HandingOverENSt6chrono8durationIlSt5ratioILl1ELl1000000EEEE)
+set(TAKE_READY _ZN7quorate4raft4Raft9TakeReadyENSt6chrono8durationIlSt5ratioILl1ELl1000000EEEE)
+set(PORT_GET _ZN7quorate7gateway10LocalReads8AsyncGetERNS0_10UserClientERNS_6ClientESt17basic_string_viewIcSt11char_traitsIcEERKNS_11ReadOptionsESt8functionIFvSt8expectedINS_8GetReplyENS_5ErrorEEEE)
+foreach(method GIVE_WAY TRANSFER CLIENT_POOL HANDING_OVER TAKE_READY PORT_GET
                PARSE_LEVEL HTTP_HANDLE ETCD_HANDLE WAKE_ON_RELEASE MAKE_HELLO MAKE_REPLY INSTALLED SKIP_UNCHANGED DRAIN_WATCHES)
   target_compile_definitions(quorated-controls PRIVATE QUORATE_${method}="${${method}}")
   target_link_options(quorated-controls PRIVATE LINKER:--wrap=${${method}})

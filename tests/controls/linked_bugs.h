@@ -34,6 +34,12 @@ void InjectNoDirectorySync();
 
 }  // namespace quorate::storage
 
+namespace quorate::gateway {
+
+void InjectJoinedConfirmation();
+
+}  // namespace quorate::gateway
+
 namespace quorate::memory {
 
 void InjectDroppedReply();
@@ -44,6 +50,8 @@ void InjectLostWakeUp();
 namespace quorate::raft {
 
 void InjectSnapshotKeepsOldMembers();
+void InjectTransferNeverAbandoned();
+void InjectSnapshotOfferedOnce();
 
 }  // namespace quorate::raft
 

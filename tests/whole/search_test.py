@@ -66,8 +66,19 @@ class Rotation(unittest.TestCase):
 
     def test_faults_with_time_limits_come_early(self):
         early = {(plan.workload, *plan.nemeses) for plan in planned()[:10]}
-        for test in (("reads", *nemesis.GROUPS["followers"]), ("register", "mtu"), ("register", "hang-leader")):
+        for test in (
+            ("reads", *nemesis.GROUPS["followers"]),
+            ("register", "mtu"),
+            ("register", "hang-leader"),
+            ("register", "doomed-transfer"),
+            ("register", "lost-snapshot"),
+        ):
             self.assertIn(test, early)
+
+    def test_overlapping_strong_reads_of_a_port_come_early(self):
+        self.assertIn(
+            ("etcd-register", "strong", 30), [(one.workload, one.read, one.clients) for one in planned()[:10]]
+        )
 
     def test_an_injected_bug_brings_its_faults(self):
         for name, recipe in controls.RECIPES.items():

@@ -24,6 +24,7 @@ SCENES = {
     "orphan-change": (3, "configuration-replaced", ""),
     "stale-leader": (3, "read-at-deposed-leader", ""),
     "old-copy": (4, "voters-changed", ""),
+    "lost-snapshot": (6, "snapshot-installed", ""),
 }
 
 
@@ -99,6 +100,9 @@ class Stories(SimulationTest):
         findings = self.script(source)
         for words in "voted", "became ready to serve", "was not quarantined":
             self.assertIn(f"{words} with an older copy of its directory", findings)
+
+    def test_a_transfer_to_a_dead_voter_is_abandoned(self):
+        self.assert_reaches("transfer-abandoned", "doomed-transfer@0.3-2", 2)
 
     def test_small_logs_force_a_snapshot_under_light_load(self):
         self.assert_reaches("snapshot-installed", "small-logs@0-5,kill-one@0.3-4", 4)

@@ -1,6 +1,6 @@
-// Checks that writes resume in the time that docs/operations/failover.md promises, while a hung
-// file or a wrong MTU of one node is the only fault. Such a leader still serves strong reads, so
-// `availability` does not notice it.
+// Checks that writes resume in the time that docs/operations/failover.md promises, while the crash,
+// a hung file or a wrong MTU of one node is the only fault. A leader that accepts no writes may
+// still serve strong reads, so `availability` does not notice it.
 //
 // The node's role does not matter, because a follower may become the leader during its fault.
 #include <algorithm>
@@ -26,16 +26,25 @@ constexpr std::string_view kFailover = "failover";
 struct Promise {
   std::string_view fault;
   Time pause = 0;
-  bool passes = false;  // afterwards, the node is healthy as soon as it has caught up
+  int election_timeouts = 0;  // are added to the pause
+  bool passes = false;        // afterwards, the node is healthy as soon as it has caught up
 };
 
 constexpr Time kStalledThread = 3'000'000;
 constexpr Time kStalledReplication = 6'000'000;
+// A crash is noticed within two election timeouts, and a split vote takes two more.
+constexpr int kTimeoutsOfElection = 4;
+// Clients and members wait up to this long before they try a node again.
+constexpr Time kRetryDelay = 1'000'000;
 constexpr auto kPromises = std::to_array<Promise>({
     {.fault = "mtu", .pause = kStalledReplication},
     {.fault = "file-hang", .pause = kStalledThread},
     {.fault = "hang-leader", .pause = kStalledThread, .passes = true},
     {.fault = "disk-stuck", .pause = kStalledThread, .passes = true},
+    {.fault = "kill-one", .pause = kRetryDelay, .election_timeouts = kTimeoutsOfElection},
+    {.fault = "kill-leader", .pause = kRetryDelay, .election_timeouts = kTimeoutsOfElection},
+    // The leader abandons the transfer after one election timeout.
+    {.fault = "doomed-transfer", .pause = kRetryDelay, .election_timeouts = 1, .passes = true},
 });
 
 // With fewer voters, the others cannot elect a successor.
@@ -105,8 +114,8 @@ class Failover {
 
   // The successor may need a second election.
   Time Limit(const Promise& promise) const {
-    return promise.pause + history_.election_timeout + kFailoverRoundTrips * history_.round_trip +
-           (history_.jitter ? 0 : kBusyMachine);
+    return promise.pause + (promise.election_timeouts + 1) * history_.election_timeout +
+           kFailoverRoundTrips * history_.round_trip + (history_.jitter ? 0 : kBusyMachine);
   }
 
   // From the end of the earlier faults to the start of the next one.

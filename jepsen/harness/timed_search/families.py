@@ -12,6 +12,7 @@ MODULES = {
     "Storage faults": ("disks", "hangs", "failed_reads", "corruption", "logs"),
     "Clock faults": ("clocks",),
     "Elections": ("election_stories", "read_stories"),
+    "Lost steps": ("timers",),
     "Operator actions": ("members", "mistakes", "old_copies", "releases", "upgrade_trial"),
 }
 OTHER = "Other"  # such as a user's own nemeses

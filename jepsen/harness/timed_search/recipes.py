@@ -34,6 +34,11 @@ RACING = {"clients": 60, "rate": 200, "timeout": 4, "election_timeout": None}
 # Writes that begin after the promised pause prove a late failover, so clients must not all wait for the old leader.
 STALLING = {"timeout": 1, "rate": 60, "profile": None}
 HANGING = STALLING | {"value_bytes": 64 << 10, "hold": 7, "time": 40}  # Large values fill the memtables at once.
+# Requests share work only if they overlap at one node, and a stale result shows only at the strong level.
+OVERLAPPING = {"nodes": 3, "read": "strong", "clients": 30, "rate": 300, "time": 12} | dict.fromkeys(
+    ("profile", "lease_reads", "election_timeout", "timeout", "value_bytes", "batch_bytes")
+)
+LAGGING = "slow pause-follower lag-follower"
 TIGHT_BOUNDS = "strong,bounded:50ms,session"
 
 RECIPES = (
@@ -41,6 +46,11 @@ RECIPES = (
     Recipe("append counter", "isolate-leader blackhole-leader kill-leader pause-leader", rate=300),
     # What the client library tells its callers. Its recovery paths are many, so it has several recipes below.
     Recipe("library", "shaky-clients", nodes=3, time=32),
+    # Reads of the ports that share a confirmation.
+    Recipe("etcd-register", LAGGING, **OVERLAPPING),
+    # Steps that only a timer repeats or abandons.
+    Recipe("register append", "doomed-transfer", nodes=3, hold=6, time=12, **STALLING),
+    Recipe("register append", "lost-snapshot", nodes=3, value_bytes=None, time=16, rate=60),
     # Event streams and the library's watchers, across leader changes and restarts.
     Recipe("watch", "isolate-leader kill-leader pause-one rolling-restart", nodes=3, rate=100),
     # Reads must not wait for a sick follower. Only a node whose disk hangs keeps its HTTP port within reach of the others.
@@ -52,6 +62,12 @@ RECIPES = (
     # Watches that are quiet for longer than the retention, at a node that installs a snapshot, and across planned restarts.
     Recipe("etcd-quiet", "small-logs kill-one", nodes=3, learners=None, hold=5, time=12, rate=50),
     Recipe("etcd-quiet", "rolling-restart", nodes=3, learners=None, rate=50),
+    # The other work that requests share: confirmations of the client port, batches of writes and renewals, and feeds.
+    Recipe("register counter", LAGGING, **OVERLAPPING | {"clients": 60, "rate": 500}),
+    Recipe("etcd-watch", LAGGING, nodes=3, time=12),
+    Recipe("etcd-lease", LAGGING, nodes=3, time=12),
+    # Writes must resume soon after an election.
+    Recipe("cas append", "kill-leader", nodes=3, hold=6, time=12, **STALLING),
     # Acknowledged writes must be on disk.
     Recipe("append set", "outage power-loss torn-write"),
     Recipe("register append", "swap-quorum", nodes=3, time=28),

@@ -131,6 +131,16 @@ TEST(Failover, WritesMustResumeInThePromisedTime) {
   }
 }
 
+TEST(Failover, ACrashAllowsForItsTimeouts) {
+  for (const char* kill : {"kill-one", "kill-leader"}) {
+    ExpectValid(Cluster().Fault(kill, "1", 20, 35).PauseWrites(4'200 * kMs));
+    ExpectLateFailover(Cluster().Fault(kill, "1", 20, 35).PauseWrites(4'300 * kMs));
+  }
+  ExpectValid(Cluster().Fault("doomed-transfer", "2", 20, 35).PauseWrites(2'700 * kMs));
+  ExpectLateFailover(Cluster().Fault("doomed-transfer", "2", 20, 35).PauseWrites(2'800 * kMs),
+                     "The limit is 2.00 s");
+}
+
 TEST(Failover, APauseCountsOnlyUntilTheFaultEnds) {
   ExpectValid(Cluster().Fault("file-hang", "1", 20, 25).PauseWrites(8 * kSecond));
   ExpectLateFailover(Cluster().Fault("file-hang", "1", 20, 26).PauseWrites(8 * kSecond));
