@@ -353,6 +353,7 @@ class Cluster:
         self.environment = self.operator = dict.fromkeys(CREDENTIALS.values(), "")  # `operator`: of those who change members
         self.older = None  # the folder with the previous release's programs, for tests that mix the two
         self.turns = []  # see nemesis/_turns.py
+        self.holdings = None  # of the user's program: see harness/program/holdings.py
         self.network = None
         try:
             self.network = net.make(network) if isinstance(network, str) else network

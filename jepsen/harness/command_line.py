@@ -33,7 +33,7 @@ TOP = """Inject faults into a cluster, check every reply against the guarantee o
   jepsen/run search --for 10m                             simulate all workloads and faults, and summarize them
   jepsen/run test -w register -n partitions --time 30     run one test
   jepsen/run test -w append -n kill,pause --network namespaces
-  jepsen/run test -n partitions,kill -- ./my_program      run your own program under the faults
+  jepsen/run test -n holders,partitions -- ./my_program   run your own program under the faults
   jepsen/run test -w register -n mix --simulate --seed 7  run on virtual time, with the same result every time
   jepsen/run search --seeds 1..200                        simulate many seeds, and shrink those that fail
   jepsen/run test-all --time 10                           run every workload under every fault group
@@ -69,7 +69,7 @@ Ctrl-C stops the test early, heals the faults and still checks the history. A si
   jepsen/run test -w append -n outage,torn-write          simulate power failures (needs root or --simulate)
   jepsen/run test -w append -n upgrade,small-logs --old DIR --time 60    test a rolling upgrade
   jepsen/run test -w register -n partitions,./mine.py     add the nemeses of your own file
-  jepsen/run test -n partitions,kill -- ./my_program      run your own program beside the workload
+  jepsen/run test -n holders,partitions -- ./my_program   run your own program beside the workload
 
 A program finds the cluster in QUORATE_ENDPOINTS, QUORATE_HTTP, QUORATE_HTTP_ENDPOINTS and ETCDCTL_ENDPOINTS, and may record its
 calls in the file $QUORATE_HISTORY. It must exit with 0, at the latest on the SIGTERM that it gets 5 s after --time.
@@ -191,7 +191,7 @@ def parser_of_all():
     one.add_argument("--prefix", metavar="TEXT", help="put the random prefix of --endpoints under this one (default: the shortest that the user may use)")
     one.add_argument("--database", metavar="NAME|DIR", help="test another database: redis, etcd, or your own (jepsen/databases/README.md)")
     one.add_argument("-n", "--nemesis", help="inject these comma-separated nemeses, groups (see list) or Python files. The default is none, "
-                     "the faults that expose the --control bug, or a mix for all-features")
+                     "holders for a program, the faults that expose the --control bug, or a mix for all-features")
     common(one)
     one.add_argument("--faults", default="", metavar="LIST", help="inject exactly these faults, with their start and end in seconds, such as "
                      "kill-leader@2-3.5,halves@3-6. The command of a shrunk test has this option")
@@ -345,7 +345,7 @@ def test_plan(options):
     chosen = options.nemesis is not None or not usual
     if options.nemesis is None:
         recipe = controls.RECIPES.get(options.control, {})
-        options.nemesis = recipe.get("nemeses", usual or "none")
+        options.nemesis = recipe.get("nemeses", usual or ("none" if options.program is None else "holders"))
         if "hold" in recipe and not options.hold:
             options.hold, options.time = recipe["hold"], max(options.time, recipe.get("seconds", controls.ROUND))
     named = [word.strip() for word in options.nemesis.split(",")] if chosen else []  # what the user did not name may be left out

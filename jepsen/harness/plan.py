@@ -345,6 +345,8 @@ def check(plan, named):
         fault_list.check(fault_list.parse(plan.faults, plan.seed), plan.seconds)
     elif plan.hold and plan.seconds < (least := nemesis.long_enough(plan.hold)):
         raise HarnessError(f"faults of {quantity.show(plan.hold)} need a test of {math.ceil(least)} s: increase --time", USAGE)
+    if not plan.program and (idle := [name for name in plan.nemeses if nemesis.REGISTRY[name].needs_program]):
+        raise HarnessError(f"{', '.join(idle)} needs a program of your own, as in test -n {idle[0]} -- ./my_program", USAGE)
     few = [name for name in plan.nemeses if nemesis.REGISTRY[name].of == "network" and name in named]
     if few and plan.nodes < 3:
         raise HarnessError(f"{', '.join(few)}: cannot partition {plan.nodes} nodes. Use --nodes 3 or more", USAGE)

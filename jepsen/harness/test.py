@@ -284,7 +284,7 @@ def _watch(plan, cluster, events, recording, tell, features, proof, program):
     finally:
         driver.kill()
     more = [plan.afterwards(cluster, recording)] if plan.afterwards and code == 0 and not plan.interrupted else []
-    for number, stall in enumerate(() if plan.endpoints else stalls.faults(recording.origin_us), len(events) + 1):
+    for number, stall in enumerate(() if plan.endpoints else stalls.faults(recording.origin_us), max(len(events), runner.begun) + 1):
         recording.emit({"fault": "machine-stalled", "id": number, "nodes": sorted(cluster.nodes), **stall})
     stalled = [(stall["at"], stall["until"]) for stall in stalls.faults(recording.origin_us)]
     if health:

@@ -48,6 +48,7 @@ class Nemesis:
     needs: tuple = ()  # conditions that the network must be able to make
     hold = (1.0, 4.0)  # seconds that it lasts, at the usual pace
     always = False     # lasts for the whole test
+    recurs = False     # waits with a `missed` fault until it can strike, and starts again after its last step
     exclusive = False  # overlaps with no fault of the network or of nodes
     repeats = False    # varies its faults by itself, so it needs no breaks unless other nemeses wait for their turn
     sets_sizes = False  # chooses the nodes' storage sizes
@@ -57,6 +58,7 @@ class Nemesis:
     needs_copies = False    # only other voters can repair its damage
     needs_spares = False    # the cluster needs one spare node per member
     needs_quorate = False   # a network fault that cannot be used with another database
+    needs_program = False   # it hits the user's own program
     needs_client_links = False  # the clients' connections must cross the network too
     hits_sites = False      # it can hit the clients of one site, so a test places them at several
     only_stops_nodes = False  # a node fault that may overlap with membership changes

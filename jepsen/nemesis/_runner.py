@@ -4,9 +4,10 @@ import functools
 import random
 import threading
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from nemesis import Divergence, Intrusion
+from nemesis._schedule import GAP
 
 
 @dataclass
@@ -95,6 +96,8 @@ class Runner:
                 for active in self._active:
                     if active.next_step is not None and active.next_step <= now:
                         self._step(active)
+                for active in [active for active in self._active if active.nemesis.recurs and active.next_step is None]:
+                    self._recur(active, pending)
                 # A late runner begins faults that are already over. Each ends before the next begins.
                 while pending and pending[-1].at <= now and all(active.until > now for active in self._active):
                     self._begin(pending.pop(), pending)
@@ -115,7 +118,8 @@ class Runner:
         try:
             fault = active.fault = nemesis.start(self.cluster, self.cluster.network, random.Random(event.seed), event.until - event.at)
             record |= {"detail": fault.detail, "since": self._now_us(), **fault.fields}
-            self.say(f"{event.name}: {fault.detail}")
+            if not (nemesis.recurs and fault.missed):
+                self.say(f"{event.name}: {fault.detail}")
             # What began late, since it waited for a leader, lasts as long all the same; but not into the next one of its kind.
             following = [other.at for other in pending if REGISTRY[other.name].of == nemesis.of
                          or REGISTRY[other.name].lanes() & nemesis.lanes()]
@@ -127,12 +131,25 @@ class Runner:
             record |= {"nodes": sorted(self.cluster.nodes), "detail": f"did not start: {error}", "missed": True}
             self._end(active)
 
+    def _recur(self, active, pending):
+        """Ends the fault, and schedules the rest of its time as another one."""
+        self._end(active)
+        event = active.event
+        at = self._seconds() + active.nemesis.random.uniform(*GAP)
+        if at < event.until and not active.fault.missed:
+            pending.append(replace(event, at=at, seed=str(active.nemesis.random.random())))
+            pending.sort(key=lambda event: -event.at)
+
     def _step(self, active):
+        was_waiting = active.nemesis.recurs and active.fault.missed
         try:
             again = active.nemesis.step()
         except Exception as error:  # pylint: disable=broad-except
             self._failed(active.event, "did not continue", error)
             again = None
+        if was_waiting and not active.fault.missed:
+            active.record["at"] = active.record["since"] = self._now_us()
+            self.say(f"{active.event.name}: {active.fault.detail}")
         while active.nemesis.passed:
             self.passed.append(active.nemesis.passed.pop(0))
             self.say(f"{active.event.name}: passed {self.passed[-1]}")

@@ -20,10 +20,11 @@ ETCD_NAMES = {
 }
 
 
-def variables(cluster: Cluster, history: Path) -> dict[str, str]:
+def variables(cluster: Cluster, relays: dict[str, str], history: Path) -> dict[str, str]:
+    """`relays` has the address that the program uses for each address of a node."""
     inherited = {name: value for name, value in os.environ.items() if not f"{name}=".startswith(FOREIGN_SETTINGS)}
     own = {
-        **_addresses(cluster),
+        **_addresses(cluster, relays),
         **cluster.environment,
         **{name: cluster.environment[native] for name, native in ETCD_NAMES.items()},
         **dict.fromkeys(("no_proxy", "NO_PROXY"), _without_proxy(cluster)),
@@ -34,13 +35,9 @@ def variables(cluster: Cluster, history: Path) -> dict[str, str]:
     return inherited | {name: value for name, value in own.items() if value}
 
 
-def _addresses(cluster: Cluster) -> dict[str, str]:
-    """If the test has regions or sites, the program is at the first one."""
-    route = next(iter(cluster.network.client_routes.values()), "")
-    relays = dict(pair.split("=") for pair in route.split(",") if pair)
-
+def _addresses(cluster: Cluster, relays: dict[str, str]) -> dict[str, str]:
     def listed(addresses: Iterable[str]) -> str:
-        return ",".join(relays.get(address, address) for address in addresses)
+        return ",".join(relays[address] for address in addresses)
 
     http = listed(node.http_endpoint for node in cluster)
     return {
@@ -48,7 +45,7 @@ def _addresses(cluster: Cluster) -> dict[str, str]:
         "QUORATE_HTTP": http.partition(",")[0],
         "QUORATE_HTTP_ENDPOINTS": http,
         "ETCDCTL_ENDPOINTS": listed(node.etcd_endpoint for node in cluster),
-        "QUORATE_ROUTE": route,
+        "QUORATE_ROUTE": ",".join(f"{node.endpoint}={relays[node.endpoint]}" for node in cluster.all_nodes),
     }
 
 

@@ -14,8 +14,13 @@ from typing import Any
 from cluster import Cluster
 from harness.plan import Plan
 from harness.program import environment
+from harness.program.cluster_view import ClusterView
 from harness.program.command import Command
+from harness.program.holdings import Holdings
 from harness.program.output import Output
+from harness.program.process_tree import Process, owner_of_connection
+from harness.program.supervisor import END_FIRST, END_OTHERS
+from harness.program.tap.traffic import Traffic
 from harness.recording import Recording
 from processes import spawn
 from report.history import was_injected
@@ -25,7 +30,7 @@ PREFIX = "quorate-test/"  # of the workload's keys, which keeps them apart from 
 MARKER = PREFIX + "marker"
 NOT_FOUND = 3  # an exit code of `quorate`
 GRACE = 5  # seconds after the last fault in which the program may end by itself
-PATIENCE = 10  # seconds between SIGTERM and SIGKILL
+PATIENCE = 10  # seconds from SIGTERM for the first process to that for the others, and from there to SIGKILL
 KILL_TIMEOUT = 10  # seconds after SIGKILL
 
 
@@ -49,10 +54,13 @@ class Run(contextlib.AbstractContextManager["Run"]):
         self.signal: signal.Signals | None = None  # the last one that the harness sent before that process exited
         self.origin_us = self.started_us = self.exited_us = self.ended_us = 0  # It ends with its last process.
         self.left_processes = False  # Other processes remained when the first one exited.
-        self.fault_starts: list[int] = []
+        self.lost_workers = False  # The others got SIGTERM while the first process was still running.
+        self.faults: list[dict[str, Any]] = []  # the history's lines of those that were injected
+        self.awaited_holders_only = False  # `holders` was the only nemesis, and found no holder.
         self.has_site = False  # The test disturbs or delays the links of clients too.
         self.deleted_workload_keys = False
         self._ended = threading.Event()
+        self._relay = contextlib.ExitStack()
         self._supervisor: subprocess.Popen[bytes] | None = None
 
     def prepare(self, cluster: Cluster) -> None:
@@ -62,8 +70,9 @@ class Run(contextlib.AbstractContextManager["Run"]):
 
     def start(self, cluster: Cluster, recording: Recording) -> None:
         self.output = Output(self.directory / LOG)
-        variables = environment.variables(cluster, self.directory / HISTORY)
-        self.has_site = "QUORATE_ROUTE" in variables
+        self.holdings = cluster.holdings = Holdings(Traffic(recording.now_us), ClusterView(cluster))
+        variables = environment.variables(cluster, self._open_relay(cluster), self.directory / HISTORY)
+        self.has_site = any(cluster.network.client_routes.values())
         self.origin_us, self.started_us = recording.origin_us, recording.now_us()
         self._supervisor = spawn(
             [sys.executable, "-I", "-S", Path(__file__).with_name("supervisor.py"), *self.command.words],
@@ -80,10 +89,23 @@ class Run(contextlib.AbstractContextManager["Run"]):
         for thread in self._threads:
             thread.start()
 
+    def _open_relay(self, cluster: Cluster) -> dict[str, str]:
+        from harness.program.tap.relay import Relay  # Tests without a program are spared the import of asyncio.
+
+        relay = Relay(cluster, self.holdings.traffic, self._find_process)
+        self._relay.callback(relay.close)
+        return relay.addresses
+
+    def _find_process(self, own_port: int, other_port: int) -> Process | None:
+        return owner_of_connection(self._supervisor.pid, own_port, other_port) if self._supervisor else None
+
     def finish(self, cluster: Cluster, faults: list[dict[str, Any]], interrupts: list[int]) -> None:
         """Call it once the `faults`, which are lines of the history, are healed."""
-        self.fault_starts = [fault["at"] for fault in faults if was_injected(fault)]
+        self.faults = [fault for fault in faults if was_injected(fault)]
+        self.awaited_holders_only = not self.faults and {fault["fault"] for fault in faults} == {"holders"}
         self._end(interrupts)
+        self._relay.close()
+        self.holdings.count_handovers(PREFIX.encode())
         # A program that clears the whole database makes the workload's writes look lost.
         with contextlib.suppress(subprocess.TimeoutExpired):
             self.deleted_workload_keys = cluster.quorate("get", MARKER)[0] == NOT_FOUND
@@ -93,17 +115,27 @@ class Run(contextlib.AbstractContextManager["Run"]):
         if self._wait(GRACE, lambda: bool(interrupts)):
             return
         self._tell("the program is still running: sending SIGTERM ...")
-        self._stop(signal.SIGTERM)
+        self._stop(signal.SIGTERM, END_FIRST)
+        if self._wait_patiently(interrupts):
+            return
+        if self.code is None:  # A shell runs its trap only after the command in the foreground has ended.
+            self.lost_workers = True
+            self._stop(signal.SIGTERM, END_OTHERS)
+            if self._wait_patiently(interrupts):
+                return
+        self._stop(signal.SIGKILL)
+        self._ended.wait(KILL_TIMEOUT)
+
+    def _wait_patiently(self, interrupts: list[int]) -> bool:
         earlier = len(interrupts)
-        if not self._wait(PATIENCE, lambda: len(interrupts) > earlier):
-            self._stop(signal.SIGKILL)
-            self._ended.wait(KILL_TIMEOUT)
+        return self._wait(PATIENCE, lambda: len(interrupts) > earlier)
 
     def __exit__(self, *_: object) -> None:
         if self._supervisor:
             self._stop(signal.SIGKILL)
             for thread in self._threads:
                 thread.join(KILL_TIMEOUT)
+        self._relay.close()
 
     def _wait(self, seconds: float, is_cancelled: Callable[[], bool]) -> bool:
         deadline = time.monotonic() + seconds
@@ -111,13 +143,13 @@ class Run(contextlib.AbstractContextManager["Run"]):
             pass
         return self._ended.is_set()
 
-    def _stop(self, number: signal.Signals) -> None:
+    def _stop(self, number: signal.Signals, order: bytes = b"") -> None:
         assert self._supervisor and self._supervisor.stdin
         if self.code is None and not self._ended.is_set():
             self.signal = number
         with contextlib.suppress(BrokenPipeError):
-            if number == signal.SIGTERM:
-                self._supervisor.stdin.write(b"\n")
+            if order:
+                self._supervisor.stdin.write(order)
             else:
                 self._supervisor.stdin.close()
 

@@ -8,6 +8,7 @@ from typing import Any
 
 from harness import outcome
 from harness.program import history
+from harness.program.evidence import Evidence
 from harness.program.output import printable
 from harness.program.run import GRACE, HISTORY, LOG, PATIENCE, PREFIX, Run, describe_exit
 from report.program import NUMBERING
@@ -39,14 +40,16 @@ def conclude(run: Run, tell: Callable[[str], None]) -> Findings:
             "output": lines,
             "output_bytes": run.output.size,
             "output_is_complete": is_complete,
-        }
+            "holders": run.holdings.summary(),
+        },
+        notes=run.holdings.notes(),
     )
     valid, detail = _judge_exit(run)
     if valid is not True and lines:
         tell("\n  | ".join([f"the program's output ({LOG}) ended with:", *(text for _, text in lines[-SHOWN_LINES:])]))
     if valid is False and (last := next((text for _, text in reversed(lines) if text), "")):
         detail += f". Its last line was: {last}"
-    caveats = _caveats(run) if valid is True else []
+    caveats = [*run.holdings.caveats(), *_caveats(run)] if valid is True else []
     if run.deleted_workload_keys:
         caveats.append(
             f"the program seems to have deleted the workload's keys under {PREFIX}, which looks like lost writes"
@@ -59,8 +62,8 @@ def conclude(run: Run, tell: Callable[[str], None]) -> Findings:
     return found
 
 
-def _faults_met(run: Run) -> int:
-    return sum(at < run.ended_us for at in run.fault_starts)
+def _evidence(run: Run) -> Evidence:
+    return Evidence(run.started_us, run.holdings.traffic.periods, run.faults)
 
 
 def _judge_exit(run: Run) -> tuple[bool | str, str]:
@@ -70,7 +73,7 @@ def _judge_exit(run: Run) -> tuple[bool | str, str]:
     if run.signal == signal.SIGKILL:
         return (
             "unknown",
-            f"the program did not finish, and was killed because it ignored SIGTERM for up to {PATIENCE} s",
+            f"the program did not finish, and was killed because it ignored SIGTERM for up to {2 * PATIENCE} s",
         )
     if run.signal and run.code in TERMINATED:
         advice = f"It must end within {GRACE} s after --time, or exit with 0 on SIGTERM"
@@ -79,17 +82,27 @@ def _judge_exit(run: Run) -> tuple[bool | str, str]:
     ended += ", on the final SIGTERM" if run.signal else ""
     if run.code == GAVE_UP:
         return "unknown", f"{ended}, which means that it gave up"
+    if run.code != 0 and run.lost_workers:
+        return "unknown", f"{ended}, but only after its other processes got SIGTERM too. It must end them itself"
     if run.code != 0:
         return False, ended
-    if run.fault_starts and not _faults_met(run):
-        return "unknown", f"{ended}, before the first fault. Let it repeat its work until SIGTERM"
+    if lack := _evidence(run).lack():
+        return "unknown", f"{ended}, {lack}"
+    if run.awaited_holders_only:
+        return "unknown", f"{ended}, but met no fault: {_why_no_holder(run)}"
     return True, ended
 
 
+def _why_no_holder(run: Run) -> str:
+    if run.holdings.were_used:
+        return "; ".join(["none of its leases and sessions could be made to expire", *run.holdings.caveats()])
+    return "it attached no key to a lease or a session, which `holders` needs. Add faults, as in -n partitions,kill"
+
+
 def _caveats(run: Run) -> list[str]:
-    caveats, met, faults = [], _faults_met(run), len(run.fault_starts)
+    caveats, met, faults = [], _evidence(run).faults_met(), len(run.faults)
     if met < faults:
-        caveats.append(f"the program ended after {_seconds(run, run.ended_us)}, and met only {met} of {faults} faults")
+        caveats.append(f"the program's calls met only {met} of {faults} faults")
     if run.has_site:
         caveats.append("the program may have bypassed faults or delays between the clients and the nodes")
     if run.left_processes and run.ended_us - run.exited_us > LINGERING_US:

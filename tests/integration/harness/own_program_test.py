@@ -88,6 +88,11 @@ class Usage(InDirectory):
             with self.subTest(message):
                 self.assertIn(message, self.rejection(*words.split()))
 
+    def test_holders_is_the_default_of_a_program_and_needs_one(self):
+        for words, expected in (("-- true", ["holders"]), ("-n none -- true", []), ("-w register", [])):
+            self.assertEqual(command_line.test_plan(command_line.parse(["test", *words.split()]))[0].nemeses, expected)
+        self.assertIn("holders needs a program", self.rejection("test", "-w", "register", "-n", "holders"))
+
     def test_nemeses_that_cannot_be_loaded(self):
         for text, message in (
             ("\ndef (", "(mine.py, line 2)"),
@@ -137,25 +142,33 @@ GOOD, STALE = [("put", 1), ("get", 1)], [("put", 1), ("put", 2), ("get", 1)]
 class WithoutCluster(InDirectory):
     """Real programs under the supervisor. Only those that ignore SIGTERM get little patience."""
 
-    def judge(self, script, faults=(), history=None, ready=None, patience=60, route=None):
-        """The test ends once the program has ended, or has created the file `ready`."""
+    def judge(self, script, faults=(), history=None, ready=None, patience=60, route=None, calls=((0, 0),)):
+        """The test ends once the program has ended, or has created the file `ready`. Faults and calls are periods in seconds."""
         path = self.directory / run.HISTORY
         path.unlink(missing_ok=True)
         if history is not None:
             path.write_text(history)
-        cluster = SimpleNamespace(quorate=lambda *_: (0, b"", b""))
+        cluster = SimpleNamespace(quorate=lambda *_: (0, b"", b""), network=SimpleNamespace(client_routes={"A": route}))
         command = Command(("sh", "-c", f"cd {shlex.quote(str(self.directory))}; {script}"), "/")
-        variables = {"PATH": os.environ["PATH"]} | ({"QUORATE_ROUTE": route} if route else {})
+        variables = {"PATH": os.environ["PATH"]}
         with (
             mock.patch.multiple(run, GRACE=0 if ready else 60, PATIENCE=patience, KILL_TIMEOUT=60),
             mock.patch.object(run.environment, "variables", return_value=variables),
+            mock.patch.object(run.Run, "_open_relay"),
             contextlib.closing(Recording(self.directory / "history.jsonl")) as recording,
             run.Run(command, self.directory, lambda text: None) as program,
         ):
             program.start(cluster, recording)
             if ready:
                 wait_until((self.directory / ready).exists, 60, "the program did not start")
-            program.finish(cluster, [{"fault": "star", "at": at} for at in faults], [])
+            start = program.started_us
+            program.holdings.traffic.periods += [
+                (start + first * 10**6, start + last * 10**6) for first, last in calls
+            ]
+            lines = [
+                {"fault": "star", "at": start + at * 10**6, "until": start + until * 10**6} for at, until in faults
+            ]
+            program.finish(cluster, lines, [])
         self.found = verdict.conclude(program, lambda text: None)
         return self.found.rows[-1]
 
@@ -171,9 +184,29 @@ class WithoutCluster(InDirectory):
         self.assert_row(self.judge("kill 0"), False, "SIGTERM")
         self.assert_row(self.judge("exit 75"), "unknown", "gave up")
 
-    def test_an_early_end(self):
-        self.assert_row(self.judge("true", faults=[10**9]), "unknown", "before the first fault")
-        self.assert_row(self.judge("true", faults=[0, 10**9]), True, "met only 1 of 2 faults")
+    def test_a_verdict_needs_calls_before_and_after_a_fault(self):
+        faults = [(10, 20), (30, 40)]
+        for calls, valid, text in (
+            ([], "unknown", "no call of it reached"),
+            ([(0, 5)], "unknown", "before the first fault"),
+            ([(0, 15)], "unknown", "both before and after"),
+            ([(35, 50)], "unknown", "both before and after"),
+            ([(0, 25)], True, "met only 1 of 2 faults"),
+            ([(0, 0), (50, 50)], True, "met only 0 of 2 faults"),
+        ):
+            with self.subTest(calls):
+                self.assert_row(self.judge("true", faults=faults, calls=calls), valid, text)
+        self.assert_row(self.judge("true", calls=[]), "unknown", "no call of it reached")
+
+    def test_a_program_ends_its_workers_itself(self):
+        script = "sleep 600 & trap 'sleep 0.1; kill -KILL $!; wait $!; exit $(($? != 137))' TERM; touch a; wait"
+        self.assert_row(self.judge(script, ready="a"), True, "exited with 0")
+
+    def test_other_processes_get_sigterm_later(self):
+        self.assert_row(self.judge("trap 'exit 0' TERM; sleep 600 & touch a; wait", ready="a"), True, "exited with 0")
+        self.assertLess(self.found.summary["until"] - self.found.summary["at"], 60_000_000)
+        script = "trap 'exit 1' TERM; sh -c 'touch b; exec sleep 600'"
+        self.assert_row(self.judge(script, ready="b", patience=2), "unknown", "its other processes got SIGTERM")
 
     def test_faults_of_the_clients_links_are_not_taken_for_granted(self):
         self.assertNotIn("bypassed", " ".join(self.judge("true")["caveats"]))
@@ -278,6 +311,13 @@ class WithCluster(InDirectory):
 
     def test_the_example_with_stale_reads_is_invalid(self):
         self.assertIn("\nThe history that the program recorded is invalid", self.run_example(INVALID, "eventual")[1])
+
+    def test_holders_finds_a_write_without_a_fence(self):
+        program = (sys.executable, Path(__file__).with_name("unfenced_workers.py"))
+        self.assertIn("\nThe program failed", self.harness(INVALID, *self.LIGHT, "--time", "10", "--", *program))
+        results, rows = self.results()
+        self.assertEqual((results["program"]["exit_code"], rows["faults"]), (3, True))
+        self.assertTrue(results["program"]["holders"]["expired"] and results["program"]["holders"]["handovers"])
 
     def test_a_failing_program_with_tls_an_own_nemesis_and_a_replay(self):
         self.write("mine.py", NEMESES)
