@@ -40,28 +40,38 @@ const CallRecord* FailedCallOf(const Trial& trial, const std::optional<Fault>& f
   return has_error && IsExitOfFailedTest(trial.end) ? failed : nullptr;
 }
 
-// A program cannot tell a lost request from a lost reply, so it stops at both or at neither.
-std::optional<FaultKind> OppositeOf(FaultKind kind) {
+// `fault` with another kind, which fails its call with a timeout if it has a choice of errors.
+Fault WithKind(Fault fault, FaultKind kind) {
+  fault.kind = kind;
+  fault.variant = kind == FaultKind::kLostRequestError ? 1 : 0;
+  return fault;
+}
+
+// A program cannot tell a lost request from a lost reply, so it stops at both or at neither. The
+// same holds for the write at which an outage begins. `fault` is that of `call`, with a site.
+std::optional<Fault> OppositeOf(const CallRecord& call, Fault fault) {
   using enum FaultKind;
-  if (kind == kLostReply || FamilyOf(kind) == kLate) return kLostRequest;
-  if (kind == kLostRequest) return kLostReply;
-  if (kind == kLostReplyError) return kLostRequestError;
-  if (kind == kLostRequestError) return kLostReplyError;
-  return std::nullopt;
+  const FaultKind kind = fault.kind;
+  if (kind == kLostReply || FamilyOf(kind) == kLate) return WithKind(fault, kLostRequest);
+  if (kind == kLostRequest) return WithKind(fault, kLostReply);
+  if (kind == kLostReplyError) return WithKind(fault, kLostRequestError);
+  if (kind == kLostRequestError) return WithKind(fault, kLostReplyError);
+  if (FamilyOf(kind) != kOutage || !call.IsOwnWrite()) return std::nullopt;
+  fault.variant = fault.variant == Fault::kOpposite ? 0 : Fault::kOpposite;
+  return fault;
 }
 
 // Another way to fail a call that met an outage or a delay. It differs in length, which matters to
 // the retries of a library, so it only settles a doubt. The retries of a minor call, such as a
 // keep-alive, are not counted, so a program that continues could fail in both ways.
-std::optional<FaultKind> SimilarTo(const CallRecord& call) {
+std::optional<Fault> SimilarTo(const CallRecord& call, const Fault& fault) {
   using enum FaultKind;
   if (call.is_minor) return std::nullopt;
-  const bool writes = call.kind == testing::internal::CallKind::kWrite;
-  if (call.Has(kOutageBefore)) return writes ? kOutage : kFailedRead;
+  if (call.Has(kOutageBefore)) return WithKind(fault, kFailedRead);
   const bool has_only_expired =
       !call.is_lost && call.answer.status == testing::internal::Answer::Status::kLeaseEnded;
   if (call.is_dropped || call.is_cut || has_only_expired) return std::nullopt;
-  return kOutageBefore;
+  return WithKind(fault, kOutageBefore);
 }
 
 }  // namespace
@@ -126,16 +136,16 @@ GiveUps::Reading GiveUps::Read(const RunRecord& run, const CallRecord& failed,
   if (is_write || sequel.with_other_data.empty()) sequel.at_omitted_write.clear();
   const bool is_clear =
       sequel.with_other_data.empty() && ErrorSeenAt(run, failed) == SeenError::kYes;
-  std::optional<FaultKind> other = OppositeOf(failed.fault->kind);
-  if (!other && !is_clear) other = SimilarTo(failed);
-  if (!other || std::ranges::count(failed.candidates, testing::internal::Candidate{*other}) == 0)
-    return {.has_stopped = is_clear, .at_omitted_write = std::move(sequel.at_omitted_write)};
   std::vector<Fault> control = runner_.sites().AimedFaults(run);
   const auto earlier = std::count_if(run.calls.data(), &failed,
                                      [](const CallRecord& call) { return call.fault.has_value(); });
   Fault& changed = control[static_cast<std::size_t>(earlier)];
-  changed.kind = *other;
-  changed.variant = *other == FaultKind::kLostRequestError ? 1 : 0;  // 1 is a timeout
+  std::optional<Fault> other = OppositeOf(failed, changed);
+  if (!other && !is_clear) other = SimilarTo(failed, changed);
+  if (!other ||
+      !std::ranges::contains(failed.candidates, testing::internal::Candidate{other->kind}))
+    return {.has_stopped = is_clear, .at_omitted_write = std::move(sequel.at_omitted_write)};
+  changed = *std::move(other);
   return {true, std::move(control), std::move(sequel.with_other_data)};
 }
 

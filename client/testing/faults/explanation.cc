@@ -61,6 +61,12 @@ std::string WhatTheNodeDid(const CallRecord& call, const std::string& name) {
                           : "The node answered " + name;
 }
 
+// The start of an outage.
+std::string DescribeLoss(const CallRecord& call, const std::string& name) {
+  return MishapOf(call).drops ? name + " never reached the node"
+                              : WhatTheNodeDid(call, name) + ". The reply was lost";
+}
+
 std::string EffectOfHardShape(FaultKind kind, const CallRecord& call, const std::string& name) {
   using enum FaultKind;
   const std::string for_long = " for " + FormatDuration(kLongDelay);
@@ -99,10 +105,9 @@ std::string EffectOfHardShape(FaultKind kind, const CallRecord& call, const std:
       return WhatTheNodeDid(call, name) + ", and the reply was held " +
              DescribeDelay(call, MishapOf(call).reply_delay) + ".";
     case kOutageBefore:
-      return name + " never reached the node, and all calls then failed" + for_long + ".";
+      return DescribeLoss(call, name) + ", and all calls then failed" + for_long + ".";
     case kOutageNoLeader:
-      return WhatTheNodeDid(call, name) + ". The reply was lost, and all calls were then rejected" +
-             for_long + ".";
+      return DescribeLoss(call, name) + ", and all calls were then rejected" + for_long + ".";
     default:
       return "";
   }
@@ -120,8 +125,7 @@ std::string EffectOf(FaultKind kind, Evidence& evidence) {
     case FaultKind::kLostReply:
       return WhatTheNodeDid(call, name) + ", and the connection broke before the reply arrived.";
     case FaultKind::kOutage:
-      return WhatTheNodeDid(call, name) +
-             ". The reply was lost, and all calls then failed for a while.";
+      return DescribeLoss(call, name) + ", and all calls then failed for a while.";
     case FaultKind::kCrash:
       return WhatTheNodeDid(call, name) +
              ". The program was killed before the reply, and started again.";

@@ -113,6 +113,9 @@ struct Site {
 struct Fault {
   // The variant of a stale read that misses only the last change. Seeds draw smaller variants.
   static constexpr std::uint32_t kPreviousVersion = 1000;
+  // The variant of an outage that reverses whether its write is executed. The program receives the
+  // same errors.
+  static constexpr std::uint32_t kOpposite = 1001;
 
   FaultKind kind = FaultKind::kStale;
   // With a site: counts the calls that it covers and that could have this fault, from 1. Otherwise

@@ -1,6 +1,7 @@
 #include "client/testing/faults/shapes.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace quorate::testing::internal {
 namespace {
@@ -16,6 +17,12 @@ std::chrono::microseconds TimeToOutlast(std::chrono::microseconds timeout) {
   constexpr std::chrono::milliseconds kMargin{200};
   if (timeout.count() == 0 || timeout > kMaxTimeout) return {};
   return timeout + kMargin;
+}
+
+// `outage` either drops its call or loses the reply.
+Mishap InVariantOf(const Fault& fault, Mishap outage) {
+  if (fault.variant == Fault::kOpposite) std::swap(outage.drops, outage.loses_reply);
+  return outage;
 }
 
 }  // namespace
@@ -99,11 +106,14 @@ Mishap MishapOf(const CallRecord& call) {
     case kLostReplyError:
       return {.loses_reply = true, .error = kTimeout};
     case kOutage:
-      return {.loses_reply = true, .outage = std::max(kMinOutage, TimeToOutlast(call.timeout))};
+      return InVariantOf(
+          *call.fault,
+          {.loses_reply = true, .outage = std::max(kMinOutage, TimeToOutlast(call.timeout))});
     case kOutageBefore:
-      return {.drops = true, .outage = kLongDelay};
+      return InVariantOf(*call.fault, {.drops = true, .outage = kLongDelay});
     case kOutageNoLeader:
-      return {.loses_reply = true, .outage = kLongDelay, .error_in_outage = kNoLeader};
+      return InVariantOf(*call.fault,
+                         {.loses_reply = true, .outage = kLongDelay, .error_in_outage = kNoLeader});
     default:
       return {};
   }

@@ -45,6 +45,13 @@ struct RestTarget {
   std::string without_level;  // the other parameters, each after an ampersand
 };
 
+// Nodes accept the header under two names, and ignore it on a keep-alive.
+bool HasIdempotencyKey(const HttpExchange& exchange) {
+  if (exchange.method == "PATCH" && exchange.target.starts_with(kLeasePath)) return false;
+  return !exchange.Header("Idempotency-Key").empty() ||
+         !exchange.Header("X-Idempotency-Key").empty();
+}
+
 CallText TextOfCall(const HttpExchange& exchange, std::string operation, std::string key) {
   return {.client = exchange.ClientName("http"),
           .operation = std::move(operation),
@@ -52,7 +59,7 @@ CallText TextOfCall(const HttpExchange& exchange, std::string operation, std::st
           .port = Port::kHttp,
           .facts = {.fingerprint = Fnv1a64(exchange.body,
                                            Fnv1a64(exchange.target + exchange.Header("If-Match"))),
-                    .is_deduplicated = !exchange.Header("Idempotency-Key").empty()}};
+                    .is_deduplicated = HasIdempotencyKey(exchange)}};
 }
 
 // Shows the keys that a request selects, or else its path.
@@ -277,7 +284,7 @@ void ImitateFollower(const PastState& state, HttpMessage& response, int follower
 void RelayRestCall(HttpExchange& exchange, Injector& injector, int endpoint) {
   const RestTarget target(exchange.target);
   const bool reads = exchange.method == "GET" || exchange.method == "HEAD";
-  const bool may_be_repeat = !reads && !exchange.Header("Idempotency-Key").empty();
+  const bool may_be_repeat = !reads && HasIdempotencyKey(exchange);
   exchange.imitate_error = [may_be_repeat](ImitatedError error) {
     return ImitateRestError(error, may_be_repeat);
   };

@@ -161,7 +161,8 @@ std::string ShowRestOptions(const std::multimap<std::string, std::string>& param
   for (const auto& [name, value] : parameters) {
     if (!IsAmong(name, kKeySelectors)) options.Add(ShowSetting(name, value));
   }
-  for (const std::string name : {"If-Match", "If-None-Match", "Idempotency-Key"}) {
+  for (const std::string name :
+       {"If-Match", "If-None-Match", "Idempotency-Key", "X-Idempotency-Key"}) {
     const std::string value = request.Header(name);
     if (!value.empty()) options.Add(name + ": " + (value == "*" ? value : ShowKey(value)));
   }
