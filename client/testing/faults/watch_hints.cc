@@ -43,12 +43,21 @@ const CallRecord* FindSkippedChange(const Evidence& evidence, const CallRecord& 
   return change != nullptr && evidence.Next(start, delivers_it) == nullptr ? change : nullptr;
 }
 
+// The latest notice before `start`, unless a read has followed it. If an earlier notice has been
+// followed by a read, the latest may be another watcher's, so it needs the connection of `start`.
+const CallRecord* FindIgnoredNotice(const Evidence& evidence, const CallRecord& start) {
+  const CallRecord* const notice = evidence.Previous(start, IsCompactionNotice);
+  const CallRecord* const read = evidence.Previous(
+      start, [&](const CallRecord& one) { return one.HasRead(start.facts().read); });
+  if (notice == nullptr || read == nullptr) return notice;
+  const bool is_own =
+      ShareConnection(*notice, start) || evidence.Previous(*read, IsCompactionNotice) == nullptr;
+  return read < notice && is_own ? notice : nullptr;
+}
+
 std::string AgainstGap(Evidence& evidence, const CallRecord& start) {
-  const CallRecord* const last = evidence.Previous(start, [&](const CallRecord& one) {
-    return IsCompactionNotice(one) || one.HasRead(start.facts().read);
-  });
-  if (last != nullptr && !last->answer.ok()) {
-    return "After a compaction, as in " + evidence.Cite(*last) +
+  if (const CallRecord* const notice = FindIgnoredNotice(evidence, start)) {
+    return "After a compaction, as in " + evidence.Cite(*notice) +
            ", read the range again and watch from the index of that read.";
   }
   return start.facts().position
@@ -80,18 +89,22 @@ std::string HintAtWatchGap(Evidence& evidence) {
   return "";
 }
 
+// A read on any connection may be this watcher's. Only a second notice on its own connection shows
+// that it has tried again without one.
 std::string HintAtIgnoredCompaction(Evidence& evidence) {
   const KeySet& keys = WatchedKeys(evidence.call());
   const CallRecord* const notice = evidence.Next(evidence.call(), IsCompactionNotice);
   if (keys.IsEmpty() || notice == nullptr) return "";
-  const CallRecord* const next = evidence.Next(*notice, [&keys](const CallRecord& one) {
-    return IsCompactionNotice(one) ||
-           (one.kind == CallKind::kRead && !one.facts().read.Avoids(keys));
+  const KeySet& range = notice->facts().read.IsEmpty() ? keys : notice->facts().read;
+  const CallRecord* const next = evidence.Next(*notice, [&](const CallRecord& one) {
+    const bool repeats = IsCompactionNotice(one) && ShareConnection(one, *notice) &&
+                         one.text.key == notice->text.key;
+    return repeats || (one.kind == CallKind::kRead && !one.facts().read.Avoids(range));
   });
   if (next != nullptr && next->kind == CallKind::kRead) return "";
-  return evidence.Cite(*notice) +
-         " reported the compaction, and no read of the range followed. Read it again, and watch "
-         "from the index of that read.";
+  return evidence.Cite(*notice) + " reported the compaction, and no read of the range followed" +
+         (next == nullptr ? "" : " before " + evidence.Cite(*next)) +
+         ". Read it again, and watch from the index of that read.";
 }
 
 std::string HintAtAbandonedWatch(Evidence& evidence) {
