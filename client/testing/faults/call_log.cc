@@ -25,6 +25,18 @@ std::string WithoutLongNumbers(std::string_view key) {
   return rest;
 }
 
+// Such as "txn/if-del-put". The steps are sorted, because their order may depend on the data.
+std::string OperationOfSite(const CallText& text) {
+  if (text.operation != "txn" && text.operation != "Txn") return text.operation;
+  std::vector<std::string> steps = text.facts.steps;
+  std::ranges::sort(steps, {},
+                    [](const std::string& step) { return std::pair(step != "if", step); });
+  std::string operation = text.operation;
+  for (const std::string& step : steps)
+    operation.append(&step == steps.data() ? "/" : "-").append(step);
+  return operation;
+}
+
 }  // namespace
 
 std::vector<Fault> RunRecord::Faults() const {
@@ -64,7 +76,7 @@ std::shared_ptr<CallRecord> CallLog::Add(const CallText& text, bool is_minor) {
   const std::uint64_t name = Fnv1a64(text.operation + ' ' + WithoutLongNumbers(text.key));
   std::shared_ptr<CallRecord> call = AddUncounted(text);
   call->is_minor = is_minor;
-  call->site = {text.operation, text.key.substr(0, kMaxSiteKeyBytes)};
+  call->site = {OperationOfSite(text), text.key.substr(0, kMaxSiteKeyBytes)};
   call->hash = Fnv1a32(std::to_string(name) + '#' + std::to_string(++counts_[name]));
   return call;
 }

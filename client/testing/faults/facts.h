@@ -40,6 +40,7 @@ struct RequestFacts {
   std::uint64_t as_of = 0;        // the index that is read, if the reply names another
   // The index of a read's token, or the one after which a watch starts.
   std::optional<std::uint64_t> position{};
+  std::vector<std::string> steps{};  // of a transaction: "if", and each kind of operation once
 };
 
 // A reply, or a message of a watch.

@@ -95,7 +95,7 @@ bool IsCrash(FaultKind kind) {
 
 // After a mismatch, the latest asterisk takes one more byte.
 bool Site::Covers(const Site& call) const {
-  if (operation != call.operation) return false;
+  if (operation != call.operation && !call.operation.starts_with(operation + '/')) return false;
   std::size_t own = 0;
   std::size_t after_asterisk = 0;
   std::size_t taken_until = 0;

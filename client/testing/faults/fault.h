@@ -101,7 +101,8 @@ struct FaultCounts {
   std::vector<FaultKind> NonZero() const;
 };
 
-// Stands for a place in the program. In `key`, an asterisk matches any bytes except a slash.
+// Stands for a place in the program. In `key`, an asterisk matches any bytes except a slash. The
+// operation "txn" covers all transactions, and "txn/if-put" only those with these steps.
 struct Site {
   std::string operation;
   std::string key{};

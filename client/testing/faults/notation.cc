@@ -141,6 +141,13 @@ std::string ShowPage(const ShortList& items, std::uint64_t count, bool has_more)
                       FlagText("more follow", has_more)});
 }
 
+void NoteStep(std::string_view text, RequestFacts& facts) {
+  constexpr std::size_t kMaxSteps = 8;  // Only an invalid transaction has more kinds.
+  const std::string word(text.starts_with('{') ? "txn" : text.substr(0, text.find(' ')));
+  if (facts.steps.size() < kMaxSteps && !std::ranges::contains(facts.steps, word))
+    facts.steps.push_back(word);
+}
+
 std::string ShowBranch(bool succeeded, const std::vector<std::string>& results) {
   std::string text = succeeded ? "ok" : "condition false";
   if (std::ranges::all_of(results, [](const std::string& one) { return one.empty(); })) return text;

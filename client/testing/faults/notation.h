@@ -69,13 +69,20 @@ ShortList ShowEach(const Items& items, const Show& show) {
 // "2 keys: a, b (count 9, more follow)"
 std::string ShowPage(const ShortList& items, std::uint64_t count, bool has_more);
 
+// Adds the first word of a step's text to `facts.steps`, unless it is there.
+void NoteStep(std::string_view text, RequestFacts& facts);
+
 // "if a then b, c else d". `show(step, facts)` returns the text of a step and adds its facts.
 template <typename Compares, typename Steps, typename Show>
 std::string ShowTransaction(const Compares& compares, const Steps& then, const Steps& otherwise,
                             RequestFacts& facts, const Show& show) {
-  const auto part = [&show](const char* word, const auto& steps, RequestFacts& into) {
-    const ShortList list = ShowEach(steps, [&](const auto& step) { return show(step, into); });
-    return steps.empty() ? std::string() : word + list.Text();
+  const auto part = [&](std::string_view word, const auto& steps, RequestFacts& into) {
+    const ShortList list = ShowEach(steps, [&](const auto& step) {
+      std::string text = show(step, into);
+      NoteStep(word == "if " ? word : text, facts);
+      return text;
+    });
+    return steps.empty() ? std::string() : std::string(word) + list.Text();
   };
   RequestFacts ignored;
   return JoinParts(
