@@ -256,6 +256,15 @@ std::vector<Fault> AimAtOmittedWrite(const RunRecord& run, const CallRecord& fai
   return {};
 }
 
+// Other threads of a stopped sender may time out, even if the paused write does not.
+bool HasStoppedCallFailed(const RunRecord& run) {
+  return std::ranges::any_of(run.calls, [&run](const CallRecord& call) {
+    const RunTime waited = call.released_at.value_or(run.length) - call.at;
+    return call.is_stopped && !call.is_minor &&
+           (call.is_lost || (call.timeout.count() > 0 && waited > call.timeout));
+  });
+}
+
 }  // namespace
 
 // A relay notices that a client has left only when the hold ends, which may be after the run.
@@ -263,6 +272,7 @@ SeenError ErrorSeenAt(const RunRecord& run, const CallRecord& call) {
   if (!call.fault || IsCrash(call.fault->kind)) return SeenError::kNo;
   if (call.kind == CallKind::kWatchMessage)
     return call.is_cut || (call.is_dropped && call.released_at) ? SeenError::kYes : SeenError::kNo;
+  if (call.stops_sender && HasStoppedCallFailed(run)) return SeenError::kYes;
   const RunTime held_until = call.released_at.value_or(run.length) + MishapOf(call).reply_delay;
   const RunTime waited = std::min(held_until, run.length) - call.at;
   if (call.is_lost || call.is_cut || (call.timeout.count() > 0 && waited > call.timeout) ||

@@ -93,6 +93,7 @@ bool CallLog::Offer(CallRecord& call, Candidate candidate, bool to_seeds) {
   }
   if (call.fault || !chosen) return false;
   call.fault = std::move(chosen);
+  call.holder = candidate.holder;
   return true;
 }
 

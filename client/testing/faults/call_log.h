@@ -20,12 +20,20 @@ struct LongLease {
   std::chrono::seconds time_left{0};
 };
 
+// A lock, an election, or another key that a session, a lease or a conditional TTL has held.
+struct Holding {
+  std::string key;
+  std::uint64_t handovers = 0;
+  bool was_paused = false;  // until one of its holders had lost it
+};
+
 struct RunRecord {
   std::vector<CallRecord> calls;  // the latest ones, and all that had a fault
   FaultCounts candidates;         // for seeds
   std::vector<LongLease> long_leases{};
   Clock::duration longest_lease{};  // of those that could have a pause
   Clock::duration length{};
+  std::vector<Holding> holdings{};
 
   std::vector<Fault> Faults() const;
 };

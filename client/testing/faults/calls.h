@@ -35,6 +35,7 @@ struct CallText {
   Port port = Port::kNative;
   RequestFacts facts{};
   bool is_notable = false;  // A trace shows it even if it is minor.
+  bool is_library = false;  // The native library makes it for a lock or a session.
 };
 
 struct WriteCall {
@@ -101,7 +102,7 @@ inline constexpr std::string_view kCompactedMessage =
 // A fault that a call could have.
 struct Candidate {
   FaultKind kind = FaultKind::kStale;
-  std::uint32_t holder = 0;  // of a pause or a revocation: counts the call's leases, from 0
+  std::uint32_t holder = 0;  // of a pause or a revocation: counts its variants, from 0
 
   static Candidate Of(const Fault& fault);
   friend bool operator==(const Candidate&, const Candidate&) = default;
@@ -130,9 +131,12 @@ struct CallRecord {
   bool is_dropped = false;
   bool failed_in_outage = false;  // and is minor only for that reason
   ImitatedError error = ImitatedError::kNone;
-  bool is_cut = false;      // the program received only the start of the answer
-  bool is_lost = false;     // the program received no answer
-  std::string ended_key{};  // by a pause or a revocation
+  bool is_cut = false;        // the program received only the start of the answer
+  bool is_lost = false;       // the program received no answer
+  std::string ended_key{};    // by a pause or a revocation
+  std::uint32_t holder = 0;   // as in the Candidate of its fault
+  bool stops_sender = false;  // Its pause holds all calls of its sender.
+  bool is_stopped = false;    // It was held by such a pause, which may be its own.
 
   const RequestFacts& facts() const { return text.facts; }
   bool Has(FaultKind wanted) const { return fault && fault->kind == wanted; }

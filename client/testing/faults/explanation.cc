@@ -138,8 +138,9 @@ std::string EffectOf(FaultKind kind, Evidence& evidence) {
              WhatTheNodeDid(call, "it") + ".";
     case FaultKind::kPause:
     case FaultKind::kPauseLong:
-      return "Renewals were stopped so that the key " + ShowKey(call.ended_key) + " expired. " +
-             name + DescribeHold(evidence);
+      return (call.stops_sender ? "All calls of the sender" : "Renewals") +
+             (" were stopped so that the key " + ShowKey(call.ended_key)) + " expired. " + name +
+             DescribeHold(evidence);
     case FaultKind::kRevoked:
       return "The key " + ShowKey(call.ended_key) + " was revoked. " + name +
              DescribeHold(evidence);

@@ -10,6 +10,7 @@
 //   slow_clock.h  delays expiry
 //   staleness.h   the states that a read may return
 //   holders.h     finds the holders of locks and leases, and lets those end
+//   holdings.h    counts their hand-overs (holder.h describes one holder)
 //   sites.h       groups calls into sites, and aims faults at them
 //   replay.h      faults as text
 //   notation.h    keys, values and transactions as text (facts.h has their meaning)

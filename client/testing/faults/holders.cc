@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <format>
+#include <ranges>
+#include <utility>
 
 namespace quorate::testing::internal {
 namespace {
@@ -11,8 +13,9 @@ constexpr std::size_t kMaxClaims = 4;
 constexpr std::size_t kMaxRemembered = 10'000;  // sessions
 // Each holder costs every site a run with a pause.
 constexpr std::size_t kMaxHolders = 3;
-// A key with a longer TTL is more likely a marker or a cached value than a lock.
-constexpr std::chrono::minutes kMaxTtlOfLock{1};
+// A write looks up only the latest claims of its sender.
+constexpr std::size_t kMaxClaimsOfAllSenders = 1000;
+constexpr int kMaxLookUpsForSender = 8;
 
 // etcd's locks and elections queue as NAME/LEASE, with the ID in hexadecimal.
 std::optional<Range> EtcdQueueOf(const std::string& key, std::uint64_t lease) {
@@ -22,23 +25,11 @@ std::optional<Range> EtcdQueueOf(const std::string& key, std::uint64_t lease) {
 }
 
 void AddIfNew(const Holder& holder, std::vector<Holder>& holders) {
-  const auto shares_lease = [&holder](const Holder& other) {
-    return (holder.lease != 0 && holder.lease == other.lease) ||
-           (holder.session != 0 && holder.session == other.session);
-  };
-  if (std::ranges::none_of(holders, shares_lease)) holders.push_back(holder);
+  if (std::ranges::none_of(holders, std::bind_front(&Holder::EndsWith, &holder)))
+    holders.push_back(holder);
 }
 
 }  // namespace
-
-bool Holder::MayBeRevoked() const {
-  return session != 0 || lease != 0 || time_left <= kMaxTtlOfLock;
-}
-
-bool Holder::IsRenewedBy(const WriteCall& write) const {
-  return (session != 0 && write.session == session) || (lease != 0 && write.lease == lease) ||
-         std::ranges::count(write.ttl_keys, key) > 0;
-}
 
 void Holders::OnWrite(const WriteCall& write, const WriteOutcome& outcome) {
   const std::lock_guard lock(mutex_);
@@ -49,10 +40,28 @@ void Holders::OnWrite(const WriteCall& write, const WriteOutcome& outcome) {
   if (!write.queue_key.empty()) waiter_ = Claim{write.queue_key, outcome.index, session};
   if (!outcome.succeeded) return;
   for (const std::string& key : write.claims) {
-    std::erase_if(claims_, [&key](const Claim& claim) { return claim.key == key; });
-    claims_.push_front({key, outcome.index, session});
+    for (std::deque<Claim>* claims : {&claims_, &all_claims_}) {
+      std::erase_if(*claims, [&key](const Claim& claim) { return claim.key == key; });
+      claims->push_front({key, outcome.index, session, write.text.client});
+    }
   }
   claims_.resize(std::min(claims_.size(), kMaxClaims));
+  all_claims_.resize(std::min(all_claims_.size(), kMaxClaimsOfAllSenders));
+  for (const Claim& claim : claims_ | std::views::take(std::ssize(write.claims)))
+    Observe(Find(claim));
+}
+
+void Holders::Observe(const std::vector<Holder>& found) {
+  if (found.empty() || found.front().is_waiter) return;
+  const Holder& holder = found.front();
+  const std::optional<Range> queue =
+      holder.lease == 0 ? std::nullopt : EtcdQueueOf(holder.key, holder.lease);
+  holdings_.Observe(queue ? queue->first : holder.key, holder);
+}
+
+std::vector<Holding> Holders::ListHoldings() const {
+  const std::lock_guard lock(mutex_);
+  return holdings_.List();
 }
 
 // The holder and the first waiter of an etcd lock, or else `member` itself, without their times.
@@ -70,26 +79,37 @@ std::vector<Holder> Holders::QueueOf(const Holder& member) {
   return queue;
 }
 
-// The result is empty once the claim has ended.
-std::vector<Holder> Holders::Find(const Claim& claim) {
+// The result lacks the time of a lease. It is empty once the claim has ended.
+std::optional<Holder> Holders::LookUp(const Claim& claim) {
   const Result<GetReply> got = cluster_.Get(claim.key);
-  if (!got || !got->found) return {};
+  if (!got || !got->found) return std::nullopt;
   Holder holder{.key = claim.key, .create_revision = got->create_revision, .lease = got->lease};
   if (got->ttl) {
     holder.time_left = *got->ttl;
-    return {holder};
-  }
-  if (got->lease == 0) {
+  } else if (got->lease == 0) {
     const auto ttl = session_ttls_.find(claim.session);
-    if (ttl == session_ttls_.end() || got->revision != claim.index) return {};
+    if (ttl == session_ttls_.end() || got->revision != claim.index) return std::nullopt;
     holder.session = claim.session;
     holder.time_left = ttl->second;
-    return {holder};
   }
+  return holder;
+}
+
+// Returns false if the lease has ended.
+bool Holders::AddTimeOfLease(Holder& holder) {
+  const Result<LeaseDetails> details = cluster_.ReadLease(holder.lease);
+  if (details) holder.time_left = details->lease.remaining;
+  return details.has_value();
+}
+
+// The result is empty once the claim has ended.
+std::vector<Holder> Holders::Find(const Claim& claim) {
+  const std::optional<Holder> holder = LookUp(claim);
+  if (!holder) return {};
+  if (holder->lease == 0 || holder->time_left.count() > 0) return {*holder};
   std::vector<Holder> living;
-  for (const Holder& member : QueueOf(holder)) {
-    const Result<LeaseDetails> details = cluster_.ReadLease(member.lease);
-    if (details) living.emplace_back(member).time_left = details->lease.remaining;
+  for (Holder& member : QueueOf(*holder)) {
+    if (AddTimeOfLease(member)) living.push_back(std::move(member));
   }
   return living;
 }
@@ -109,6 +129,7 @@ std::vector<Holder> Holders::FindLatest() {
   std::vector<Holder> holders;
   for (auto claim = claims_.begin(); claim != claims_.end();) {
     const std::vector<Holder> found = Find(*claim);
+    Observe(found);
     for (const Holder& holder : found) AddIfNew(holder, holders);
     claim = found.empty() ? claims_.erase(claim) : std::next(claim);
   }
@@ -132,6 +153,33 @@ std::vector<Holder> Holders::FindFor(const WriteCall& write) {
   return holders;
 }
 
+// A keep-alive has its own holder anyway, and a write that attaches a key fails with its lease.
+std::vector<Holder> Holders::FindSenderOf(const WriteCall& write) {
+  const bool attaches = !write.claims.empty() && write.ttl_keys.empty();
+  if (write.role != WriteCall::Role::kOwn || attaches) return {};
+  const std::lock_guard lock(mutex_);
+  std::vector<Holder> holders;
+  const auto is_new = [&](const Claim& claim) {
+    const bool is_senders = claim.connection == write.text.client ||
+                            (claim.session != 0 && claim.session == write.session);
+    return is_senders &&
+           (claim.lease == 0 || !std::ranges::contains(holders, claim.lease, &Holder::lease));
+  };
+  auto claim = all_claims_.begin();
+  for (int count = 0; count < kMaxLookUpsForSender; ++count) {
+    claim = std::find_if(claim, all_claims_.end(), is_new);
+    if (claim == all_claims_.end()) break;
+    std::optional<Holder> holder = LookUp(*claim);
+    if (!holder || (holder->lease != 0 && !AddTimeOfLease(*holder))) {
+      claim = all_claims_.erase(claim);
+      continue;
+    }
+    (claim++)->lease = holder->lease;
+    AddIfNew(*holder, holders);
+  }
+  return holders;
+}
+
 bool Holders::TakesOrReleases(const WriteCall& write) {
   const std::lock_guard lock(mutex_);
   return !write.claims.empty() || std::ranges::count(claims_, write.text.key, &Claim::key) > 0;
@@ -152,6 +200,10 @@ bool Holders::HasEnded(const Holder& holder) {
 // has been made permanent, or if the cluster is down.
 void Holders::AwaitExpiry(const Holder& holder, const std::function<bool()>& sleep) {
   constexpr std::chrono::seconds kMargin{3};
+  {
+    const std::lock_guard lock(mutex_);
+    holdings_.OnPaused(holder);
+  }
   const Clock::time_point limit = Clock::now() + 2 * holder.time_left + kMargin;
   while (!HasEnded(holder) && Clock::now() < limit && sleep()) continue;
 }

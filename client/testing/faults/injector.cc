@@ -1,6 +1,7 @@
 #include "client/testing/faults/injector.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "client/common/timed_wait.h"
@@ -45,8 +46,11 @@ void Injector::Stop() {
 }
 
 RunRecord Injector::Record() const {
+  std::vector<Holding> holdings = holders_.ListHoldings();
   const std::lock_guard lock(mutex_);
-  return log_.Record();
+  RunRecord run = log_.Record();
+  run.holdings = std::move(holdings);
+  return run;
 }
 
 void Injector::SetLoseNextReply(bool lose) {
@@ -96,6 +100,9 @@ ActiveCall Injector::Add(CallKind kind, const CallText& text, bool is_minor) {
     call.mishap.error = error_in_outage_;
   call.breaks_at_once = fails && call.error() == ImitatedError::kNone;
   call.record->kind = kind;
+  // The holder of a lock reads and watches its key.
+  if (kind != CallKind::kWrite && text.port == Port::kNative && native_locks_.contains(text.key))
+    call.record->text.is_library = true;
   call.record->failed_in_outage = fails && !is_minor;
   return call;
 }
@@ -144,6 +151,7 @@ void Injector::BeginOutage(const Mishap& mishap) {
 bool Injector::AwaitDelivery(ActiveCall& call) {
   UpdateRecord(call, [&call](CallRecord& record) {
     record.was_held = call.IsHeld() && !call.kill;
+    record.is_stopped = call.is_stopped;
     record.error = call.error();
     record.is_cut = call.IsReplyCut();
     record.is_dropped = call.mishap.drops;
@@ -178,7 +186,13 @@ void Injector::NoteLost(const ActiveCall& call) {
 
 // Writes.
 
+bool Injector::IsNativeLock(const std::string& key) const {
+  const std::lock_guard lock(mutex_);
+  return native_locks_.contains(key);
+}
+
 ActiveCall Injector::BeginWrite(const WriteCall& write) {
+  constexpr std::size_t kMaxNativeLocks = 10'000;  // limits the memory of a long run
   for (const std::string& key : write.ttl_keys) staleness_.NoteTtl(key);
   slow_clock_.BeforeWrite();
   if (IsExempt(write.text)) return {};
@@ -187,8 +201,11 @@ ActiveCall Injector::BeginWrite(const WriteCall& write) {
   const std::function<void()> kill_worker =
       is_own && find_worker_ ? find_worker_(write.source_port) : nullptr;
   const std::vector<Holder> holders = holders_.FindFor(write);
+  const std::vector<Holder> of_sender = holders_.FindSenderOf(write);
   const bool takes_or_releases = holders_.TakesOrReleases(write);
   const std::lock_guard lock(mutex_);
+  if (is_own && write.text.operation == "lock" && native_locks_.size() < kMaxNativeLocks)
+    native_locks_.insert(write.text.key);
   ActiveCall call = Add(CallKind::kWrite, write.text, !is_own);
   call.record->claims_keys = !write.claims.empty();
   call.record->timeout = write.timeout;
@@ -201,7 +218,7 @@ ActiveCall Injector::BeginWrite(const WriteCall& write) {
     if (holders.front().is_waiter) call.record->site.operation += " of waiter";
     Offer({FaultKind::kLostRequest}, call, /*to_seeds=*/false);
   }
-  OfferPauses(write, holders, !takes_or_releases, call);
+  OfferPauses(write, of_sender, holders, !takes_or_releases, call);
   if (call.writes_keys) {
     Offer({FaultKind::kLostReply, FaultKind::kLate, FaultKind::kLostRequest, FaultKind::kSlow,
            FaultKind::kOutage},
@@ -224,42 +241,85 @@ void Injector::OfferCrashes(const std::function<void()>& kill_worker, ActiveCall
   call.kill = FamilyOf(call.fault->kind) == FaultKind::kCrash ? kill_ : kill_worker;
 }
 
-// Seeds draw only the first suitable holder.
-void Injector::OfferPauses(const WriteCall& write, const std::vector<Holder>& holders,
-                           bool to_seeds, ActiveCall& call) {
-  const auto offer = [&](FaultKind kind, std::uint32_t number) {
-    const Holder& holder = holders[number];
-    const bool is_first = std::ranges::count(call.record->candidates, kind, &Candidate::kind) == 0;
-    const bool chosen =
-        log_.Offer(*call.record, {kind, number}, to_seeds && is_first && !holder.is_waiter);
-    call.fault = call.record->fault;
-    if (!chosen || !call.fault) return;
-    call.record->ended_key = holder.key;
-    call.wait = [this, holder, text = write.text, fault = *call.fault] {
-      RunPause(holder, text, fault);
+// The first variant stops the sender, if it is known. Each of the others lets one lease end, and
+// holds only this write, because the sender may be unknown or share its client with its successor.
+// Seeds draw only the first suitable one of those.
+void Injector::OfferPauses(const WriteCall& write, const std::vector<Holder>& of_sender,
+                           const std::vector<Holder>& holders, bool to_seeds, ActiveCall& call) {
+  for (const FaultKind kind : {FaultKind::kPause, FaultKind::kPauseLong, FaultKind::kRevoked}) {
+    const auto suits = [&](const Holder& holder) {
+      return kind == FaultKind::kRevoked ? holder.MayBeRevoked() : FitsPause(holder);
     };
-  };
-  for (std::uint32_t number = 0; number < holders.size(); ++number) {
-    const Holder& holder = holders[number];
-    if (holder.time_left <= log_.plan().max_pause) {
-      log_.AddShortLease(holder.time_left);
-      offer(FaultKind::kPause, number);
-      offer(FaultKind::kPauseLong, number);
-    } else {
-      log_.AddLongLease(holder.key, holder.time_left);
+    Pause stop{{}, write.text, {write.text.client}};
+    std::ranges::copy_if(of_sender, std::back_inserter(stop.holders), suits);
+    std::uint32_t number = 0;
+    if (!stop.holders.empty())
+      OfferPause({kind, number++}, std::move(stop), /*to_seeds=*/false, call);
+    bool is_first = true;
+    for (const Holder& holder : holders) {
+      const Candidate candidate{kind, number++};
+      if (!suits(holder)) continue;
+      const bool is_drawn = std::exchange(is_first, false) && to_seeds && !holder.is_waiter;
+      OfferPause(candidate, {{holder}, write.text}, is_drawn, call);
     }
-    if (holder.MayBeRevoked()) offer(FaultKind::kRevoked, number);
   }
 }
 
+// Also records the length of the lease.
+bool Injector::FitsPause(const Holder& holder) {
+  const bool fits = holder.time_left <= log_.plan().max_pause;
+  if (fits) {
+    log_.AddShortLease(holder.time_left);
+  } else {
+    log_.AddLongLease(holder.key, holder.time_left);
+  }
+  return fits;
+}
+
+// The pause begins here, so that the sender's next call cannot slip through.
+void Injector::OfferPause(Candidate candidate, Pause pause, bool to_seeds, ActiveCall& call) {
+  const bool chosen = log_.Offer(*call.record, candidate, to_seeds);
+  call.fault = call.record->fault;
+  if (!chosen || !call.fault) return;
+  call.record->ended_key = pause.holders.front().key;
+  call.record->stops_sender = call.is_stopped = !pause.stopped_connections.empty();
+  call.wait = [this, &begun = pauses_.emplace_back(std::move(pause)), fault = *call.fault] {
+    RunPause(begun, fault);
+  };
+}
+
+// Returns true if a pause has stopped the sender of this call.
+bool Injector::HoldIfStopped(const CallText& text, ActiveCall& call) {
+  const auto is_stopped = [this, connection = text.client] {
+    return std::ranges::any_of(pauses_, [&](const Pause& pause) {
+      return !pause.is_over && pause.stopped_connections.contains(connection);
+    });
+  };
+  if (call.mishap.drops || !is_stopped()) return false;
+  call.is_stopped = true;
+  call.wait = [this, is_stopped] {
+    std::unique_lock lock(mutex_);
+    changed_.wait(lock, [&] { return stopped_ || !is_stopped(); });
+  };
+  return true;
+}
+
 // A paused process neither renews its lease nor repeats its call. After the expiry, the same call
-// may be that of a successor.
+// may be that of a successor. A stopped sender's session also identifies its other connections.
 void Injector::HoldDuringPause(const WriteCall& write, ActiveCall& call) {
+  for (Pause& pause : pauses_) {
+    if (!pause.stopped_connections.empty() && write.session != 0 &&
+        std::ranges::contains(pause.holders, write.session, &Holder::session)) {
+      pause.stopped_connections.insert(write.text.client);
+    }
+  }
+  if (HoldIfStopped(write.text, call)) return;
   for (const Pause& pause : pauses_) {
     const bool repeats = write.role == WriteCall::Role::kOwn && !pause.has_expired &&
                          IsRepeatOf(pause.call, write.text);
     const auto is_held = [&pause, repeats, write] {
-      return !pause.is_over && (repeats || pause.holder.IsRenewedBy(write));
+      const auto is_renewed = [&write](const Holder& holder) { return holder.IsRenewedBy(write); };
+      return !pause.is_over && (repeats || std::ranges::any_of(pause.holders, is_renewed));
     };
     if (!is_held()) continue;
     call.wait = [this, is_held] {
@@ -269,24 +329,37 @@ void Injector::HoldDuringPause(const WriteCall& write, ActiveCall& call) {
   }
 }
 
-void Injector::RunPause(const Holder& holder, const CallText& text, const Fault& fault) {
-  std::unique_lock lock(mutex_);
-  Pause& pause = pauses_.emplace_back(Pause{holder, text});
-  lock.unlock();
-  if (fault.kind == FaultKind::kRevoked) {
-    holders_.Revoke(holder);
-  } else {
-    holders_.AwaitExpiry(holder, [this] { return Sleep(kExpiryPollInterval); });
+// Only this function changes `pause.holders`, so it may read them without the mutex.
+void Injector::RunPause(Pause& pause, const Fault& fault) {
+  for (const Holder& holder : pause.holders) {
+    if (fault.kind == FaultKind::kRevoked) {
+      holders_.Revoke(holder);
+    } else {
+      holders_.AwaitExpiry(holder, [this] { return Sleep(kExpiryPollInterval); });
+    }
   }
-  lock.lock();
+  std::unique_lock lock(mutex_);
   pause.has_expired = true;
-  pause.holder.key.clear();  // Others may now take the key with a TTL.
+  for (Holder& holder : pause.holders) holder.key.clear();  // Others may now take keys with a TTL.
+  const bool stops_sender = !pause.stopped_connections.empty();
   changed_.notify_all();
   lock.unlock();
+  if (stops_sender && fault.kind != FaultKind::kPauseLong) AwaitSuccessor();
   Sleep(HandoverOf(fault));
   lock.lock();
   pause.is_over = true;
   changed_.notify_all();
+}
+
+// A successor that polls may need some time to notice the expiry. Its first write ends the wait.
+void Injector::AwaitSuccessor() {
+  const auto count_writes = [this] {
+    const std::lock_guard lock(mutex_);
+    return ended_writes_;
+  };
+  const std::uint64_t before = count_writes();
+  const Clock::time_point limit = Clock::now() + kLongDelay - kSlowCall;
+  while (count_writes() == before && Clock::now() < limit && Sleep(kExpiryPollInterval)) continue;
 }
 
 // A late write follows the program's next one to three writes, which may include its retry.
@@ -346,6 +419,7 @@ std::optional<PastState> Injector::BeginRead(const ReadCall& read, int endpoint,
   call.record->timeout = read.timeout;
   call.record->is_weak = read.is_weak;
   if (read.min_index != 0) call.record->text.facts.position = read.min_index;
+  if (HoldIfStopped(read.text, call)) return std::nullopt;
   Offer({FaultKind::kFailedRead, FaultKind::kSlow}, call);
   Offer(HardShapesFor(read), call);
   Prepare(call);
@@ -391,6 +465,7 @@ ActiveCall Injector::BeginWatch(const CallText& text) {
   const std::lock_guard lock(mutex_);
   ActiveCall call =
       Add(CallKind::kWatchStart, StartOfWatch(text), /*is_minor=*/text.port == Port::kNative);
+  if (HoldIfStopped(text, call)) return call;
   Offer({FaultKind::kFailedRead, FaultKind::kSlow, FaultKind::kSlowLong, FaultKind::kOutageBefore},
         call);
   Prepare(call);

@@ -9,6 +9,7 @@
 #include <memory>
 #include <mutex>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -31,6 +32,7 @@ struct ActiveCall {
   bool writes_keys = false;
   Mishap mishap{};
   bool breaks_at_once = false;
+  bool is_stopped = false;       // as in CallRecord
   std::function<void()> wait{};  // follows the delay of the mishap
   std::function<void()> kill{};
 
@@ -79,6 +81,8 @@ class Injector {
   // Records that the client has left before the answer.
   void NoteLost(const ActiveCall& call);
 
+  // True if a native client has tried to take a lock or to campaign with this key.
+  bool IsNativeLock(const std::string& key) const;
   ActiveCall BeginWrite(const WriteCall& write);
   // Returns false if the relay must fail the call instead of replying.
   bool EndWrite(const ActiveCall& call, const WriteCall& write, const WriteOutcome& outcome);
@@ -102,8 +106,9 @@ class Injector {
 
  private:
   struct Pause {
-    Holder holder;
+    std::vector<Holder> holders;
     CallText call;
+    std::set<std::string> stopped_connections{};  // empty unless it stops the sender
     bool has_expired = false;
     bool is_over = false;
   };
@@ -111,8 +116,11 @@ class Injector {
   // These need the mutex.
   ActiveCall Add(CallKind kind, const CallText& text, bool is_minor);
   void Offer(const std::vector<FaultKind>& kinds, ActiveCall& call, bool to_seeds = true);
-  void OfferPauses(const WriteCall& write, const std::vector<Holder>& holders, bool to_seeds,
-                   ActiveCall& call);
+  void OfferPauses(const WriteCall& write, const std::vector<Holder>& of_sender,
+                   const std::vector<Holder>& holders, bool to_seeds, ActiveCall& call);
+  bool FitsPause(const Holder& holder);
+  void OfferPause(Candidate candidate, Pause pause, bool to_seeds, ActiveCall& call);
+  bool HoldIfStopped(const CallText& text, ActiveCall& call);
   void HoldDuringPause(const WriteCall& write, ActiveCall& call);
   void OfferCrashes(const std::function<void()>& kill_worker, ActiveCall& call);
   std::optional<std::uint32_t> ChooseVersion(bool would_go_back, ActiveCall& call);
@@ -123,7 +131,8 @@ class Injector {
   bool IsExempt(const CallText& text) const;
   template <typename Update>
   void UpdateRecord(const ActiveCall& call, const Update& update);
-  void RunPause(const Holder& holder, const CallText& text, const Fault& fault);
+  void RunPause(Pause& pause, const Fault& fault);
+  void AwaitSuccessor();
   void AwaitLaterWrites(std::uint32_t variant);
   void ExcuseAbandonedLocks();
   void AfterMissedChanges(FaultKind kind, const CallText& text);
@@ -145,6 +154,7 @@ class Injector {
   bool stopped_ = false;
   bool lose_next_reply_ = false;
   std::list<Pause> pauses_;
+  std::set<std::string> native_locks_;
   std::uint64_t ended_writes_ = 0;
   Clock::time_point outage_ends_;
   ImitatedError error_in_outage_ = ImitatedError::kNone;

@@ -88,6 +88,24 @@ std::pair<std::size_t, std::size_t> ReachOf(FaultKind kind) {
   return {CostsSeconds(kind) && kind != kDelayedWatchLong ? 2 : 4, 1};
 }
 
+// A holder's write may lack a fence, a write without deduplication may be repeated, and one
+// without a condition may race with another client.
+Priority PriorityOf(const RunRecord& run, const CallRecord& call, Candidate candidate) {
+  using enum FaultKind;
+  constexpr std::chrono::seconds kQuickLease{10};
+  const FaultKind kind = candidate.kind;
+  if (call.text.is_library && FamilyOf(kind) != kPause && kind != kRevoked)
+    return Priority::kLibrary;
+  if (kind == kStale || kind == kBrokenWatch) return Priority::kSuggested;
+  if (!call.IsOwnWrite()) return Priority::kUsual;
+  if (kind == kPause && candidate.holder == 0 && !call.claims_keys)
+    return run.longest_lease <= kQuickLease ? Priority::kFirst : Priority::kSuggested;
+  const RequestFacts& facts = call.facts();
+  const bool is_suggested = (kind == kLostReply && !facts.is_deduplicated) ||
+                            (kind == kSlow && !facts.written.IsEmpty() && facts.compared.IsEmpty());
+  return is_suggested ? Priority::kSuggested : Priority::kUsual;
+}
+
 // Several places in a program may use one key, so the next few calls and the last one are offered.
 Target TargetOf(const RunRecord& run, const std::vector<const CallRecord*>& calls,
                 Candidate candidate, const Site& site) {
@@ -97,7 +115,8 @@ Target TargetOf(const RunRecord& run, const std::vector<const CallRecord*>& call
     return fault;
   };
   const auto [first_calls, last_calls] = ReachOf(candidate.kind);
-  Target target{aim(*calls.front())};
+  Target target{.fault = aim(*calls.front()),
+                .priority = PriorityOf(run, *calls.front(), candidate)};
   for (std::size_t at = 1; at < calls.size(); ++at) {
     if (at < first_calls || at + last_calls >= calls.size())
       target.alternatives.push_back(aim(*calls[at]));
@@ -136,7 +155,7 @@ std::string Describe(const Fault& fault) {
   text += " on " + Printable(fault.site->operation);
   if (!fault.site->key.empty()) text += " " + Printable(fault.site->key, 80);
   const std::uint32_t holder = Candidate::Of(fault).holder;
-  return holder == 0 ? text : text + " (lease " + std::to_string(holder + 1) + ")";
+  return holder == 0 ? text : text + " (variant " + std::to_string(holder) + ")";
 }
 
 void Sites::Learn(const RunRecord& run) {
@@ -259,7 +278,7 @@ std::vector<Fault> Sites::AimedFaults(const RunRecord& run) const {
   for (const CallRecord& call : run.calls) {
     if (!call.fault) continue;
     Fault& fault = faults.emplace_back(*call.fault);
-    const auto candidate = std::ranges::find(call.candidates, fault.kind, &Candidate::kind);
+    const auto candidate = std::ranges::find(call.candidates, Candidate{fault.kind, call.holder});
     if (fault.site || candidate == call.candidates.end()) continue;
     fault.site = {call.site.operation, PatternOf(call.site.key)};
     fault.call = AimAt(run, call, *candidate, *fault.site).call;

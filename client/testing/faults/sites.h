@@ -13,6 +13,9 @@
 
 namespace quorate::testing::internal {
 
+// How early a search tries a target, judged by what its call does.
+enum class Priority : std::uint8_t { kFirst, kSuggested, kUsual, kLibrary };
+
 // One fault at one site.
 struct Target {
   Fault fault;                    // at the first call of the site
@@ -20,6 +23,7 @@ struct Target {
   // A few substitutes for `fault`: later calls of the site, and other variants.
   std::vector<Fault> alternatives{};
   bool is_reuse = false;  // The site is also used without the enabling faults.
+  Priority priority = Priority::kUsual;
 };
 
 // Such as "slow on Txn address/*".

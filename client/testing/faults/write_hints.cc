@@ -181,7 +181,8 @@ std::string HintAtMissingFence(Evidence& evidence) {
   const CallRecord* const rival = evidence.Next(write, [&](const CallRecord& one) {
     return one.HasWritten(write.facts().written) && one.answer.index < write.answer.index;
   });
-  if (claim != nullptr && !ShareConnection(*claim, write) && rival == nullptr) return "";
+  const bool is_holders = write.stops_sender || claim == nullptr || ShareConnection(*claim, write);
+  if (!is_holders && rival == nullptr) return "";
   return evidence.Cite(write) + " took effect after " + ShowKey(write.ended_key) +
          " had ended, and has no condition on that key. If the key protects this write, compare "
          "its "

@@ -1,5 +1,6 @@
 #include "client/testing/relay/native_calls.h"
 
+#include <algorithm>
 #include <tuple>
 #include <utility>
 
@@ -109,8 +110,22 @@ WriteCall DescribeCommand(const Command& command, std::string client) {
   const bool only_checks_key =
       command.idempotency().commit_only() && command.range_transaction().then().empty();
   if (only_checks_key || IsLockInternal(write.text.key)) write.role = Role::kAuxiliary;
+  write.text.is_library = only_checks_key || IsLockInternal(write.text.key) ||
+                          write.role == Role::kKeepAlive || command.has_open_session() ||
+                          command.has_close_session();
   ShowCommand(command, write.text);
   return write;
+}
+
+bool HasFormOfRelease(const Command& command) {
+  const wire::RangeTransaction& release = command.range_transaction();
+  if (command.has_session() || release.compare_size() != 1 || release.then().empty()) return false;
+  const std::string& lock = release.compare(0).range().first();
+  return release.compare(0).has_mod_index() &&
+         std::ranges::all_of(release.then(), [&lock](const wire::RangeOperation& one) {
+           const std::string& key = one.delete_().range().first();
+           return one.has_delete_() && (key == lock || IsLockInternal(key));
+         });
 }
 
 WriteOutcome DescribeWriteReply(const Command& command, const wire::ReplyHeader& header,

@@ -12,6 +12,8 @@
 namespace quorate::testing::internal {
 
 WriteCall DescribeCommand(const wire::Command& command, std::string client);
+// True if the library may have sent the command to release a lock that shares a session.
+bool HasFormOfRelease(const wire::Command& command);
 WriteOutcome DescribeWriteReply(const wire::Command& command, const wire::ReplyHeader& header,
                                 std::string_view body);
 

@@ -204,6 +204,11 @@ class NativeConnection {
     Pending pending;
     pending.command = Decode<wire::Command>(frame.body);
     pending.write = DescribeCommand(pending.command, client_);
+    if (HasFormOfRelease(pending.command) && injector_.IsNativeLock(pending.write.text.key)) {
+      pending.write.role = WriteCall::Role::kAuxiliary;
+      pending.write.text.operation = "unlock";
+      pending.write.text.is_library = true;
+    }
     pending.write.timeout =
         std::chrono::milliseconds(Decode<wire::RequestHeader>(frame.header).deadline_ms());
     pending.write.source_port = link_.client().PeerPort();
@@ -213,8 +218,10 @@ class NativeConnection {
     }
     pending.call = injector_.BeginWrite(pending.write);
     if (pending.call.error() == ImitatedError::kNoLeader) runs_.Stop(frame.flags);
-    // A pause stands for a thread that has not made its call yet, so other writes pass it.
-    if (pending.call.IsSlow()) pending.delay = runs_.Delay(frame.flags, facts);
+    // The pause of one write stands for a thread that has not made its call yet, so other writes
+    // pass it. The writes of a stopped sender keep their order.
+    if (pending.call.IsSlow() || pending.call.is_stopped)
+      pending.delay = runs_.Delay(frame.flags, facts);
     return Forward(frame, bytes, std::move(pending));
   }
 
