@@ -40,8 +40,9 @@ std::vector<Fault> Agenda::Entry::FaultsWith(const Fault& last) const {
 }
 
 Stage Agenda::Entry::stage() const {
+  if (IsHard(target.fault.kind) && !target.enabling.empty()) return Stage::kHardInRecovery;
+  if (target.priority == testing::internal::Priority::kLibrary) return Stage::kLibrary;
   if (!IsHard(target.fault.kind)) return target.is_reuse ? Stage::kReuse : Stage::kMild;
-  if (!target.enabling.empty()) return Stage::kHardInRecovery;
   return target.fault.kind <= FaultKind::kDelayedWatchLong ? Stage::kQuickHard : Stage::kHard;
 }
 
@@ -80,17 +81,23 @@ void Agenda::AddReusedSitesOf(const RunRecord& run, const RunRecord& plain) {
 }
 
 // The sites of recovery follow all others, and second attempts are last.
-Agenda::Entry* Agenda::Next(Stage stage) {
-  const auto order = [](const Entry& entry) {
-    return std::tuple(entry.attempts, entry.target.enabling.size(),
-                      CostOf(entry.FaultsWith(entry.target.fault)));
-  };
-  Entry* best = nullptr;
+std::vector<Agenda::Entry*> Agenda::Next(Stage stage, std::size_t count) {
+  std::vector<Entry*> open;
   for (Entry& entry : entries_) {
-    if (entry.was_injected || entry.attempts == kMaxAttempts || entry.stage() > stage) continue;
-    if (best == nullptr || order(entry) < order(*best)) best = &entry;
+    if (!entry.was_injected && entry.attempts < kMaxAttempts && entry.stage() <= stage)
+      open.push_back(&entry);
   }
-  return best;
+  const auto order = [](const Entry* entry) {
+    return std::tuple(entry->attempts, entry->target.enabling.size(), entry->target.priority,
+                      CostOf(entry->FaultsWith(entry->target.fault)));
+  };
+  std::vector<Entry*> next;
+  while (next.size() < count && !open.empty()) {
+    const auto best = std::ranges::min_element(open, {}, order);
+    next.push_back(*best);
+    open.erase(best);
+  }
+  return next;
 }
 
 std::optional<std::vector<Fault>> Agenda::TakeAlternative(Stage stage) {
@@ -121,7 +128,7 @@ Coverage Agenda::coverage() const {
       if (entry.gave_up) ++coverage.gave_up;
       continue;
     }
-    UntriedFault untried{fault};
+    UntriedFault untried{.fault = fault, .is_library = entry.stage() == Stage::kLibrary};
     if (entry.target.is_reuse) untried.after = entry.target.enabling.front();
     (entry.attempts < kMaxAttempts ? coverage.not_started : coverage.not_reached)
         .push_back(untried);

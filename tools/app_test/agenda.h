@@ -18,6 +18,7 @@ namespace quorate::tools::app_test {
 struct UntriedFault {
   Fault fault;
   std::optional<Fault> after{};  // if the site is reused in the recovery from that fault
+  bool is_library = false;
 };
 
 struct Coverage {
@@ -33,7 +34,8 @@ struct Coverage {
 };
 
 // Each stage includes the earlier ones. kReuse has the mild shapes of sites that a recovery reuses.
-enum class Stage : std::uint8_t { kMild, kReuse, kQuickHard, kHard, kHardInRecovery };
+// Only kLibrary and kHardInRecovery have the calls that the native library makes for itself.
+enum class Stage : std::uint8_t { kMild, kReuse, kQuickHard, kHard, kLibrary, kHardInRecovery };
 
 class Agenda {
  public:
@@ -58,8 +60,8 @@ class Agenda {
   void AddSitesOf(const RunRecord& run);
   // `plain` is a run without faults.
   void AddReusedSitesOf(const RunRecord& run, const RunRecord& plain);
-  // Returns null if no entry is left.
-  Entry* Next(Stage stage);
+  // The entries whose turn is next, up to this number.
+  std::vector<Entry*> Next(Stage stage, std::size_t count);
 
   // A further run for a fault that was injected: at a later call, or with another variant.
   std::optional<std::vector<Fault>> TakeAlternative(Stage stage);

@@ -24,8 +24,8 @@ std::optional<std::chrono::minutes> BudgetForMildShapes(const Coverage& coverage
   const RunRecord& plain = runner.plain_runs().front();
   const Seconds run = runner.MeanRunTime() + kMeanDelay;
   Seconds left{0};
-  for (const auto& [fault, after] : coverage.not_started) {
-    if (IsHard(fault.kind) || after) continue;
+  for (const auto& [fault, after, is_library] : coverage.not_started) {
+    if (IsHard(fault.kind) || after || is_library) continue;
     const int runs = NeedsRecovery(fault.kind) ? 1 + kRunsOfRecovery : 1;
     left += runs * (fault.kind == FaultKind::kPause ? run + Seconds(plain.longest_lease) : run);
   }

@@ -10,7 +10,8 @@
 
 namespace quorate::tools::app_test {
 
-// Returns nullopt if each site has had its mild shapes. Its reuse in a recovery does not count.
+// Returns nullopt if each site has had its mild shapes. Its reuse in a recovery does not count,
+// and neither do the library's own calls.
 std::optional<std::chrono::minutes> BudgetForMildShapes(const Coverage& coverage,
                                                         const Runner& runner);
 // For this many more runs.

@@ -23,14 +23,6 @@ bool ShrinkTo(const std::vector<Fault>& faults, Runner& runner, const GiveUps& g
   return true;
 }
 
-void RepeatWithFaults(Runner& runner, Failure& failure) {
-  const Trial trial = runner.RunWith(failure.faults, "confirming a failure with its faults");
-  ++failure.confirmation.with_faults;
-  if (trial.end.kind == failure.trial.end.kind && trial.end.code == failure.trial.end.code) {
-    ++failure.confirmation.failed_again;
-  }
-}
-
 void RepeatWithoutFaults(Runner& runner, Failure& failure) {
   if (!runner.RunWith({}, "confirming a failure without its faults").failed()) {
     ++failure.confirmation.without_faults;
@@ -64,6 +56,14 @@ void RemoveFaults(Runner& runner, const GiveUps& give_ups, Failure& failure) {
 }
 
 }  // namespace
+
+void RepeatWithFaults(Runner& runner, Failure& failure) {
+  const Trial trial = runner.RunWith(failure.faults, "confirming a failure with its faults");
+  ++failure.confirmation.with_faults;
+  if (trial.end.kind == failure.trial.end.kind && trial.end.code == failure.trial.end.code) {
+    ++failure.confirmation.failed_again;
+  }
+}
 
 // With fewer faults, the program may be merely slow, so such a hang needs the whole timeout again.
 void Shrink(Runner& runner, const GiveUps& give_ups, Failure& failure) {

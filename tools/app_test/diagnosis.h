@@ -30,8 +30,13 @@ struct Failure {
   bool looks_given_up = false;        // so only --ci=false reports it
   std::string trace_file{};           // these two are empty if they could not be saved
   std::string output_file{};
+
+  // Otherwise the failure is unconfirmed, and cannot decide the verdict.
+  bool WasRepeated() const { return reproduced || confirmation.failed_again > 0; }
 };
 
+// Replays the failure once, and adds the result to its confirmation.
+void RepeatWithFaults(Runner& runner, Failure& failure);
 // Both functions stop if the program fails without faults.
 void Shrink(Runner& runner, const GiveUps& give_ups, Failure& failure);
 void Confirm(Runner& runner, Failure& failure);

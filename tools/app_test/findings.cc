@@ -101,22 +101,25 @@ std::vector<Findings::Group> Findings::Groups() const {
     });
   }
   std::ranges::stable_sort(groups, {}, [this](const Group& group) {
-    return std::pair(group.is_unhandled_error, !failures_[group.members.front()].reproduced);
+    const Failure& example = failures_[group.members.front()];
+    return std::tuple(!example.WasRepeated(), group.is_unhandled_error, !example.reproduced);
   });
   return groups;
 }
 
 void Findings::Diagnose(bool with_unhandled_errors) {
-  // One fault may cause a failure by luck, and another one reliably.
-  constexpr std::size_t kMaxAttempts = 3;
-  for (Group& group : Groups()) {
+  // One fault may cause a failure by luck, and another one reliably. After this many attempts, a
+  // failure gets all the runs of a diagnosis only if its first replay fails.
+  constexpr std::size_t kFullAttempts = 3;
+  for (const Group& group : Groups()) {
     if (group.is_unhandled_error && !with_unhandled_errors) continue;
-    group.members.resize(std::min(group.members.size(), kMaxAttempts));
-    for (const std::size_t index : group.members) {
+    for (std::size_t attempt = 0; attempt < group.members.size(); ++attempt) {
       if (runner_.failure_without_faults()) return;
       if (!runner_.HasTime() && std::ranges::any_of(failures_, IsDiagnosed)) return;
-      Failure& failure = failures_[index];
+      Failure& failure = failures_[group.members[attempt]];
       if (!IsDiagnosed(failure) && !failure.trial.is_cut_short) {
+        if (attempt >= kFullAttempts) RepeatWithFaults(runner_, failure);
+        if (attempt >= kFullAttempts && !failure.WasRepeated()) continue;
         Shrink(runner_, give_ups_, failure);
         Confirm(runner_, failure);
       }

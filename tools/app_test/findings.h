@@ -17,7 +17,7 @@ class Findings {
   void Diagnose(bool with_unhandled_errors);
   // True if a confirmed failure is more than an unhandled error.
   bool HasWrongResult() const;
-  // One failure of each group. Unhandled errors are last, and confirmed failures otherwise first.
+  // One failure of each group. Unconfirmed failures are last, after the unhandled errors.
   std::vector<Failure> Distinct() const;
 
  private:

@@ -112,6 +112,14 @@ pid_t ProcessTree::FindWorker(std::uint16_t source_port, const std::set<pid_t>& 
   return 0;
 }
 
+bool StartedWithVariable(pid_t process, const std::string& variable) {
+  std::ifstream environment(ProcFile(process, "environ"));
+  for (std::string entry; std::getline(environment, entry, '\0');) {
+    if (entry == variable) return true;
+  }
+  return false;
+}
+
 void KillWithDescendants(pid_t process) {
   for (const pid_t one : ProcessTree().WithDescendants({process})) ::kill(one, SIGKILL);
 }

@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <map>
 #include <set>
+#include <string>
 #include <vector>
 
 namespace quorate::tools::app_test {
@@ -26,6 +27,9 @@ class ProcessTree {
  private:
   std::map<pid_t, pid_t> parents_;
 };
+
+// `variable` has the form NAME=VALUE. The result is false for a process that has ended.
+bool StartedWithVariable(pid_t process, const std::string& variable);
 
 // Returns when `process` and its descendants have been sent SIGKILL.
 void KillWithDescendants(pid_t process);

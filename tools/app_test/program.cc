@@ -35,11 +35,11 @@ std::set<pid_t> OwnChildren() {
 }
 
 // Parents die first, so they cannot react to the death of their children.
-void KillDescendantsExcept(const std::set<pid_t>& spared) {
+void KillDescendantsExcept(const std::function<bool(pid_t child)>& is_spared) {
   for (bool found = true; found;) {
     found = false;
     for (const pid_t child : OwnChildren()) {
-      if (spared.contains(child) || ::kill(child, SIGKILL) != 0) continue;
+      if (is_spared(child) || ::kill(child, SIGKILL) != 0) continue;
       ReapProcess(child);
       found = true;
     }
@@ -77,8 +77,24 @@ std::string OwnDirectory() {
   return fs::read_symlink("/proc/self/exe", ignored).parent_path();
 }
 
-Programs::Programs(const std::map<std::string, std::string>& variables) {
+Reaper::Reaper() : earlier_children_(OwnChildren()) {
+  ::prctl(PR_SET_CHILD_SUBREAPER, 1);
+}
+
+Reaper::~Reaper() {
+  KillDescendantsExcept([this](pid_t child) { return earlier_children_.contains(child); });
+  ::prctl(PR_SET_CHILD_SUBREAPER, 0);
+}
+
+Programs::Programs(const std::map<std::string, std::string>& variables, Isolation isolation) {
+  auto directory = ScratchDirectory::Create("quorate-test");
+  if (!directory) throw std::runtime_error(directory.error());
+  directory_ = *std::move(directory);
   std::map<std::string, std::string> own = variables;
+  if (isolation != Isolation::kNone) {
+    fs::create_directory(TemporaryDirectory());
+    own["TMPDIR"] = TemporaryDirectory();
+  }
   own["PATH"] = WithItem(ReadVariable("PATH"), ':', OwnDirectory());
   const std::string direct =
       ReadVariable(ReadVariable("no_proxy").empty() ? "NO_PROXY" : "no_proxy");
@@ -94,17 +110,26 @@ Programs::Programs(const std::map<std::string, std::string>& variables) {
   for (const auto& [name, value] : own) {
     if (!value.empty()) environment_.push_back(std::string(name).append("=").append(value));
   }
-  auto directory = ScratchDirectory::Create("quorate-test");
-  if (!directory) throw std::runtime_error(directory.error());
-  directory_ = *std::move(directory);
-  // The orphans of the programs now become children of this process.
-  ::prctl(PR_SET_CHILD_SUBREAPER, 1);
+  if (isolation != Isolation::kBesideOthers) reaper_.emplace();
   other_children_ = OwnChildren();
 }
 
 Programs::~Programs() {
-  KillDescendantsExcept(other_children_);
-  ::prctl(PR_SET_CHILD_SUBREAPER, 0);
+  if (!reaper_) KillOwnExcept(other_children_);
+}
+
+// Beside other runs, a process is recognized by its process group or its TMPDIR. One that has
+// changed both is left to the caller's Reaper.
+void Programs::KillOwnExcept(const std::set<pid_t>& spared) const {
+  KillDescendantsExcept([&](pid_t child) {
+    if (spared.contains(child)) return true;
+    return !reaper_ && ::getpgid(child) != directory_->process_group() &&
+           !StartedWithVariable(child, "TMPDIR=" + TemporaryDirectory());
+  });
+}
+
+std::string Programs::TemporaryDirectory() const {
+  return directory_->path() + "/tmp";
 }
 
 // The shell searches PATH. If this process dies, the directory's watchdog ends the process group.
@@ -161,7 +186,7 @@ std::shared_ptr<const std::string> Programs::KeepOutput(const std::string& direc
 
 void Programs::Crash() {
   const std::lock_guard lock(mutex_);
-  if (std::exchange(running_, 0) != 0) KillDescendantsExcept(children_before_run_);
+  if (std::exchange(running_, 0) != 0) KillOwnExcept(children_before_run_);
 }
 
 std::function<void()> Programs::FindWorker(std::uint16_t source_port) {

@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <mutex>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -33,12 +34,32 @@ struct ProgramEnd {
 // The directory of the running `quorate`.
 std::string OwnDirectory();
 
+// While it exists, orphans become children of this process. It then kills all new children and
+// their descendants. Only one may exist at a time.
+class Reaper {
+ public:
+  Reaper();
+  ~Reaper();
+  Reaper(const Reaper&) = delete;
+  Reaper& operator=(const Reaper&) = delete;
+
+ private:
+  std::set<pid_t> earlier_children_;
+};
+
+enum class Isolation : std::uint8_t {
+  kNone,
+  kOwnTmpdir,
+  // The run also has its own TMPDIR. The caller keeps a Reaper until all such runs have ended.
+  kBesideOthers
+};
+
 // The programs of one run. Failures throw std::runtime_error.
 class Programs {
  public:
   // The programs get this process's environment with `variables`, and without the credentials and
   // settings of other clusters. An empty value removes its variable.
-  explicit Programs(const std::map<std::string, std::string>& variables);
+  Programs(const std::map<std::string, std::string>& variables, Isolation isolation);
   // Kills the processes that are left, including those that have changed their process group.
   ~Programs();
   Programs(const Programs&) = delete;
@@ -57,9 +78,12 @@ class Programs {
 
  private:
   std::string OutputPath() const;
+  std::string TemporaryDirectory() const;
+  void KillOwnExcept(const std::set<pid_t>& spared) const;
 
   std::vector<std::string> environment_;
   std::unique_ptr<ScratchDirectory> directory_;
+  std::optional<Reaper> reaper_;  // unless other runs are in progress
   std::set<pid_t> other_children_;
   int runs_ = 0;
 

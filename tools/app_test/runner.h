@@ -18,11 +18,18 @@ namespace quorate::tools::app_test {
 
 struct Interrupted : std::exception {};
 
+struct PlannedRun {
+  FaultPlan plan;
+  std::string purpose;
+};
+
 // A search reaches processes and time only through these functions.
 struct SearchHost {
   // `purpose` is for a progress line. The function may throw Interrupted.
   std::function<Trial(const FaultPlan& plan, const std::string& purpose)> run;
   std::function<std::chrono::milliseconds()> elapsed;
+  // Like `run`, for runs at the same time. Only a search with several jobs needs it.
+  std::function<std::vector<Trial>(const std::vector<PlannedRun>& runs)> run_together{};
 };
 
 // The budget must have room for this many of the longest pauses: a few to find a failure, and three
@@ -33,6 +40,7 @@ struct SearchLimits {
   std::chrono::milliseconds budget = std::chrono::milliseconds::max();
   std::chrono::milliseconds max_pause = FaultPlan().max_pause;
   bool infers_give_ups = true;  // Otherwise only the exit code kGaveUp gives up.
+  std::size_t jobs = 1;
 };
 
 class Runner {
@@ -41,6 +49,10 @@ class Runner {
 
   Trial Run(const FaultPlan& plan, const std::string& purpose);
   Trial RunWith(std::vector<Fault> faults, const std::string& purpose);
+  // Makes up to SearchLimits::jobs runs at the same time. All other functions run the program
+  // alone.
+  std::vector<Trial> RunTogether(std::vector<PlannedRun> runs);
+  FaultPlan PlanOf(std::vector<Fault> faults) const;
   // The run is never cut short.
   Trial RunInFull(std::vector<Fault> faults, const std::string& purpose);
   // From now on, a run with faults is cut short if it takes much longer than all that have ended.
@@ -59,8 +71,9 @@ class Runner {
   const std::optional<Trial>& failure_without_faults() const { return failure_without_faults_; }
 
  private:
-  FaultPlan PlanOf(std::vector<Fault> faults) const;
+  std::optional<std::chrono::milliseconds> Patience() const;
   Trial Execute(const FaultPlan& plan, const std::string& purpose);
+  void Learn(const Trial& trial);
   void KeepPlainRun(const Trial& trial);
 
   const SearchHost host_;

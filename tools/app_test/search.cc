@@ -2,6 +2,8 @@
 
 #include <algorithm>
 #include <chrono>
+#include <format>
+#include <ranges>
 #include <set>
 #include <utility>
 
@@ -32,12 +34,21 @@ std::vector<std::string> FreshReadsOf(const RunRecord& run, const testing::inter
   return names;
 }
 
+void AddHolding(const std::string& key, const testing::internal::Holding& holding,
+                std::map<std::string, testing::internal::Holding>& sums) {
+  testing::internal::Holding& sum = sums[key];
+  sum.key = key;
+  sum.handovers += holding.handovers;
+  sum.was_paused = sum.was_paused || holding.was_paused;
+}
+
 }  // namespace
 
-// The verdict needs the mild shapes of each site, so they come first, and the later stages share
-// the remaining time. Seeds find the bugs that need several faults, and reach many sites in few
-// runs. Seeds and variations only repeat the mild shapes, so they give way to the quick hard shapes
-// after a fifth of that time. The variations give way to the slow ones after two fifths.
+// The verdict needs the mild shapes of the program's own sites, so they come first, and the later
+// stages share the remaining time. Seeds find the bugs that need several faults, and reach many
+// sites in few runs. Seeds and variations only repeat the mild shapes, so they give way to the
+// quick hard shapes after a fifth of that time. The variations give way to the slow ones after two
+// fifths.
 SearchResult Search::Sweep() {
   constexpr std::uint64_t kSeeds = 20;  // about three for each kind of fault
   AfterPlainRun([this](const RunRecord& plain) {
@@ -56,7 +67,7 @@ SearchResult Search::Sweep() {
     const auto max_pause = FaultPlan().max_pause;
     std::uint64_t seed = 1;
     const auto run_seeds = [&](std::chrono::milliseconds until) {
-      while (runner_.elapsed() < until && RunSeed(seed, kSeeds, seeded, max_pause)) ++seed;
+      while (runner_.elapsed() < until && RunSeeds(seed, kSeeds, seeded, max_pause)) continue;
     };
     run_seeds(start + budget / 5);
     RunAlternatives(Stage::kMild, start + budget / 5);
@@ -66,6 +77,7 @@ SearchResult Search::Sweep() {
         std::clamp(runner_.elapsed() + budget / 4, start + budget / 2, start + budget / 4 * 3));
     RunAlternatives(Stage::kMild, start + budget / 5 * 2);
     CoverSites(Stage::kHard, kEnd);
+    CoverSites(Stage::kLibrary, kEnd);
     run_seeds(kEnd);
     RunAlternatives(Stage::kHard, start + budget / 4 * 3);
     CoverSites(Stage::kHardInRecovery, kEnd);
@@ -80,7 +92,7 @@ SearchResult Search::Sweep() {
 SearchResult Search::TrySeeds(std::uint64_t first, std::uint64_t last) {
   AfterPlainRun([&](const RunRecord& plain) {
     std::uint64_t seed = first;
-    while (RunSeed(seed, last, plain.candidates, runner_.limits().max_pause)) ++seed;
+    while (RunSeeds(seed, last, plain.candidates, runner_.limits().max_pause)) continue;
     if (result_.ran_out_of_time) result_.needed_budget = BudgetForRuns(last - seed + 1, runner_);
   });
   return Conclude();
@@ -128,23 +140,43 @@ void Search::AfterPlainRun(const std::function<void(const RunRecord&)>& search) 
 }
 
 // Any stage may reveal a site, and the verdict needs its mild shapes.
-Agenda::Entry* Search::NextEntry(Stage stage) {
-  Agenda::Entry* const mild = agenda_.Next(Stage::kMild);
-  if (findings_.HasWrongResult() || mild != nullptr) return mild;
-  return agenda_.Next(stage);
+std::vector<Agenda::Entry*> Search::NextEntries(Stage stage) {
+  std::vector<Agenda::Entry*> mild = agenda_.Next(Stage::kMild, runner_.limits().jobs);
+  if (findings_.HasWrongResult() || !mild.empty()) return mild;
+  return agenda_.Next(stage, runner_.limits().jobs);
+}
+
+// A wrong result settles the verdict, so the user should not wait long for further ones.
+bool Search::HasLookedForMoreFailures() {
+  constexpr int kPartsOfBudget = 8;
+  if (!findings_.HasWrongResult()) {
+    wrong_result_at_.reset();  // A later run has shown it to be an unhandled error.
+    return false;
+  }
+  if (!wrong_result_at_) wrong_result_at_ = runner_.elapsed();
+  return runner_.elapsed() - *wrong_result_at_ >= runner_.limits().budget / kPartsOfBudget;
 }
 
 void Search::CoverSites(Stage stage, std::chrono::milliseconds until) {
-  while (Agenda::Entry* const entry = NextEntry(stage)) {
-    if (runner_.elapsed() >= until || !MayContinue()) return;
+  while (true) {
+    const std::vector<Agenda::Entry*> entries = NextEntries(stage);
+    if (entries.empty() || runner_.elapsed() >= until || HasLookedForMoreFailures() ||
+        !MayContinue())
+      return;
     const Coverage coverage = agenda_.coverage();
-    const Fault& fault = entry->target.fault;
-    Trial trial = runner_.RunWith(entry->FaultsWith(fault),
-                                  std::to_string(coverage.tried + 1) + " of " +
-                                      std::to_string(coverage.total()) + ": " + Describe(fault));
-    entry->RecordAttempt(trial.run);
-    if (!trial.failed() && !IsHard(fault.kind)) AddRecoverySites(trial.run);
-    entry->gave_up = Judge(std::move(trial), 0);
+    std::vector<PlannedRun> runs;
+    for (const Agenda::Entry* entry : entries) {
+      const Fault& fault = entry->target.fault;
+      runs.push_back({runner_.PlanOf(entry->FaultsWith(fault)),
+                      std::format("{} of {}: {}", coverage.tried + runs.size() + 1,
+                                  coverage.total(), Describe(fault))});
+    }
+    std::vector<Trial> trials = runner_.RunTogether(std::move(runs));
+    for (auto [entry, trial] : std::views::zip(entries, trials)) {
+      entry->RecordAttempt(trial.run);
+      if (!trial.failed() && !IsHard(entry->target.fault.kind)) AddRecoverySites(trial.run);
+      entry->gave_up = Judge(std::move(trial), 0);
+    }
   }
 }
 
@@ -159,25 +191,33 @@ void Search::AddRecoverySites(const RunRecord& run) {
   if (!findings_.HasWrongResult()) agenda_.AddReusedSitesOf(run, runner_.plain_runs().front());
 }
 
-bool Search::RunSeed(std::uint64_t seed, std::uint64_t last, FaultCounts candidates,
-                     std::chrono::milliseconds max_pause) {
+bool Search::RunSeeds(std::uint64_t& seed, std::uint64_t last, FaultCounts candidates,
+                      std::chrono::milliseconds max_pause) {
   for (const FaultKind kind : candidates.NonZero()) {
     if (std::ranges::count(kinds_, kind) == 0) candidates[kind] = 0;
   }
   if (seed > last || candidates.NonZero().empty() || findings_.HasWrongResult() || !MayContinue()) {
     return false;
   }
-  FaultPlan plan = FaultPlan::OfSeed(seed, candidates);
-  plan.max_pause = max_pause;
-  Judge(runner_.Run(plan, "seed " + std::to_string(seed) + " of " + std::to_string(last)), seed);
+  std::vector<PlannedRun> runs;
+  for (std::uint64_t next = seed; next <= last && runs.size() < runner_.limits().jobs; ++next) {
+    runs.push_back({FaultPlan::OfSeed(next, candidates), std::format("seed {} of {}", next, last)});
+    runs.back().plan.max_pause = max_pause;
+  }
+  for (Trial& trial : runner_.RunTogether(std::move(runs))) Judge(std::move(trial), seed++);
   return true;
 }
 
 void Search::RunAlternatives(Stage stage, std::chrono::milliseconds until) {
   while (runner_.elapsed() < until && !findings_.HasWrongResult()) {
-    const std::optional<std::vector<Fault>> faults = agenda_.TakeAlternative(stage);
-    if (!faults || !MayContinue()) return;
-    Judge(runner_.RunWith(*faults, "variation: " + Describe(faults->back())), 0);
+    std::vector<PlannedRun> runs;
+    while (runs.size() < runner_.limits().jobs) {
+      const std::optional<std::vector<Fault>> faults = agenda_.TakeAlternative(stage);
+      if (!faults) break;
+      runs.push_back({runner_.PlanOf(*faults), "variation: " + Describe(faults->back())});
+    }
+    if (runs.empty() || !MayContinue()) return;
+    for (Trial& trial : runner_.RunTogether(std::move(runs))) Judge(std::move(trial), 0);
   }
 }
 
@@ -192,6 +232,8 @@ bool Search::Selects(FaultKind family) const {
 
 void Search::Observe(const RunRecord& run) {
   result_.saw_calls = result_.saw_calls || !run.calls.empty();
+  for (const testing::internal::Holding& holding : run.holdings)
+    AddHolding(holding.key, holding, holdings_);
   if (!Selects(FaultKind::kPause)) return;
   for (const testing::internal::LongLease& lease : run.long_leases) {
     // The seeds of a sweep also spare leases that its other runs wait for.
@@ -223,19 +265,34 @@ bool Search::Judge(Trial trial, std::uint64_t seed) {
   return false;
 }
 
-SearchResult Search::Conclude() {
+void Search::ConcludeHoldings() {
   for (const auto& [key, time_left] : long_leases_) {
     std::chrono::seconds& longest = result_.long_leases[runner_.sites().PatternOf(key)];
     longest = std::max(longest, time_left);
   }
+  for (const auto& [key, holding] : holdings_)
+    AddHolding(runner_.sites().PatternOf(key), holding, result_.holdings);
+  if (!result_.coverage || !Selects(FaultKind::kPause)) return;
+  for (const auto& [pattern, holding] : result_.holdings) {
+    // The holders of an etcd lock have their keys below its name.
+    const auto lease = result_.long_leases.lower_bound(pattern);
+    const bool is_long = lease != result_.long_leases.end() && lease->first.starts_with(pattern);
+    if (!holding.was_paused && !is_long) result_.unpaused_holders.push_back(pattern);
+  }
+}
+
+SearchResult Search::Conclude() {
+  ConcludeHoldings();
+  result_.jobs = runner_.limits().jobs;
   for (Failure& failure : result_.failures)
     failure.looks_given_up =
         !runner_.limits().infers_give_ups && give_ups_.LooksGivenUp(failure.trial);
   const bool is_incomplete =
       result_.was_interrupted || result_.needed_budget || result_.has_unknown_sites;
   if (!result_.failures.empty()) {
-    const bool has_faults = !result_.failures.front().faults.empty();
-    result_.verdict = has_faults ? Verdict::kFailed : Verdict::kFailsWithoutFaults;
+    const Failure& first = result_.failures.front();
+    if (first.WasRepeated()) result_.verdict = Verdict::kFailed;
+    if (first.faults.empty()) result_.verdict = Verdict::kFailsWithoutFaults;
   } else if (result_.passed > 0 && !is_incomplete) {
     result_.verdict = Verdict::kPassed;
   }

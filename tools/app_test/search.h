@@ -26,12 +26,17 @@ struct SearchResult {
   std::optional<Coverage> coverage;  // only of a sweep
   // The leases that were too long for a pause, by the pattern of their key.
   std::map<std::string, std::chrono::seconds> long_leases;
+  // What sessions, leases and conditional TTLs have held in all runs, by the pattern of its key.
+  std::map<std::string, testing::internal::Holding> holdings;
+  // Those of a sweep whose holders got no pause, apart from `long_leases`.
+  std::vector<std::string> unpaused_holders;
   std::vector<Fault> gave_up_at;  // one for each run that gave up after a fault
   // The sites whose serializable reads always reached a member that had seen every write.
   std::vector<std::string> fresh_reads;
   // Set if the time ran out before each site had its mild shapes, or before the last seed.
   std::optional<std::chrono::minutes> needed_budget;
   std::size_t missed_faults = 0;  // of a replay, because the program did not make their calls
+  std::size_t jobs = 1;
   bool saw_calls = false;
   bool is_flaky = false;           // Runs without faults have both passed and failed.
   bool has_unknown_sites = false;  // The record of a run has dropped its early calls.
@@ -55,12 +60,14 @@ class Search {
  private:
   // Runs the program without faults, and calls `search` if it passes.
   void AfterPlainRun(const std::function<void(const RunRecord& plain)>& search);
-  Agenda::Entry* NextEntry(Stage stage);
+  std::vector<Agenda::Entry*> NextEntries(Stage stage);
+  bool HasLookedForMoreFailures();
   void CoverSites(Stage stage, std::chrono::milliseconds until);
   void AddRecoverySites(const RunRecord& run);
-  // Returns false instead if the seeds are finished.
-  bool RunSeed(std::uint64_t seed, std::uint64_t last, FaultCounts candidates,
-               std::chrono::milliseconds max_pause);
+  // Runs one seed for each job, and advances `seed`. Returns false instead if the seeds are
+  // finished.
+  bool RunSeeds(std::uint64_t& seed, std::uint64_t last, FaultCounts candidates,
+                std::chrono::milliseconds max_pause);
   void RunAlternatives(Stage stage, std::chrono::milliseconds until);
   bool MayContinue();
   void Observe(const RunRecord& run);
@@ -68,6 +75,7 @@ class Search {
   // Returns true if the program has given up.
   bool Judge(Trial trial, std::uint64_t seed);
   bool Selects(FaultKind family) const;
+  void ConcludeHoldings();
   SearchResult Conclude();
 
   const std::vector<FaultKind> kinds_;
@@ -75,7 +83,9 @@ class Search {
   Agenda agenda_{runner_.sites(), kinds_};
   GiveUps give_ups_{runner_};
   Findings findings_{runner_, give_ups_};
-  std::map<std::string, std::chrono::seconds> long_leases_;  // by key
+  std::map<std::string, std::chrono::seconds> long_leases_;     // by key
+  std::map<std::string, testing::internal::Holding> holdings_;  // likewise
+  std::optional<std::chrono::milliseconds> wrong_result_at_;
   SearchResult result_;
 };
 

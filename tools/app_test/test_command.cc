@@ -1,6 +1,7 @@
 // quorate test: runs a program under the faults that the manual allows.
 #include <algorithm>
 #include <filesystem>
+#include <format>
 #include <iostream>
 #include <memory>
 #include <stdexcept>
@@ -21,6 +22,7 @@ using std::chrono::milliseconds;
 
 constexpr const char* kDefaultTimeout = "1m";
 constexpr const char* kDefaultBudget = "5m";
+constexpr int kMaxJobs = 64;  // Each has a node.
 // By verdict. Exit code 2 remains a usage error.
 constexpr std::array kVerdictCodes = {0, 1, 3, 4};
 
@@ -36,6 +38,7 @@ struct TestArguments {
   std::string client_address;
   std::string http_address;
   std::string etcd_address;
+  int jobs = 1;
   bool is_restartable = false;
   bool infers_give_ups = true;
 
@@ -153,12 +156,23 @@ bool NamesFamily(const TestArguments& arguments, FaultKind family) {
 SearchLimits ChooseLimits(const TestArguments& arguments) {
   const auto budget = std::chrono::ceil<milliseconds>(
       *ParseDuration(arguments.budget.empty() ? kDefaultBudget : arguments.budget));
-  SearchLimits limits{.infers_give_ups = arguments.infers_give_ups};
+  SearchLimits limits{.infers_give_ups = arguments.infers_give_ups,
+                      .jobs = static_cast<std::size_t>(arguments.jobs)};
   if (arguments.seeds.empty() || !arguments.budget.empty()) limits.budget = budget;
   if (arguments.seeds.empty() || NamesFamily(arguments, FaultKind::kPause)) {
     limits.max_pause = std::max(limits.max_pause, budget / kPausesPerBudget);
   }
   return limits;
+}
+
+Isolation ChooseIsolation(const TestArguments& arguments) {
+  if (arguments.jobs == 1) return Isolation::kNone;
+  if (!(arguments.client_address + arguments.http_address + arguments.etcd_address).empty()) {
+    throw std::runtime_error(
+        "several runs cannot share a fixed address: omit --jobs, or omit --client-addr, "
+        "--http-addr and --etcd-addr");
+  }
+  return Isolation::kOwnTmpdir;
 }
 
 SearchResult RunSearch(const Settings& settings, Interrupt& interrupt,
@@ -172,20 +186,32 @@ SearchResult RunSearch(const Settings& settings, Interrupt& interrupt,
                              .client_port = ParseLoopbackPort(arguments.client_address).value_or(0),
                              .http_port = ParseLoopbackPort(arguments.http_address).value_or(0),
                              .etcd_port = ParseLoopbackPort(arguments.etcd_address).value_or(0),
+                             .isolation = ChooseIsolation(arguments),
                              .output_directory = output_directory,
                              .cancelled = [&interrupt] { return interrupt.raised(); }};
   const auto elapsed = [started = std::chrono::steady_clock::now()] {
     return std::chrono::floor<milliseconds>(std::chrono::steady_clock::now() - started);
   };
   StatusLine line(settings.verbose);
-  const auto run = [&](const FaultPlan& plan, const std::string& purpose) {
+  const auto show = [&](const std::string& purpose) {
     const std::string seconds = std::to_string(elapsed() / std::chrono::seconds(1));
     line.Show(("[" + seconds + " s] " + purpose).substr(0, kProgressColumns));
+  };
+  const auto run = [&](const FaultPlan& plan, const std::string& purpose) {
+    show(purpose);
     Trial trial = RunTrial(options, plan);
     if (interrupt.raised()) throw Interrupted();
     return trial;
   };
-  Search search({run, elapsed}, ChooseLimits(arguments), ChooseKinds(arguments));
+  const auto run_together = [&](const std::vector<PlannedRun>& runs) {
+    show(std::format("{} runs from {}", runs.size(), runs.front().purpose));
+    std::vector<FaultPlan> plans;
+    std::ranges::transform(runs, std::back_inserter(plans), &PlannedRun::plan);
+    std::vector<Trial> trials = RunTrials(options, plans);
+    if (interrupt.raised()) throw Interrupted();
+    return trials;
+  };
+  Search search({run, elapsed, run_together}, ChooseLimits(arguments), ChooseKinds(arguments));
   if (!arguments.replay.empty()) return search.Replay(*ParseFaults(arguments.replay));
   if (arguments.seeds.empty()) return search.Sweep();
   const auto [first, last] = *ParseSeeds(arguments.seeds);
@@ -232,6 +258,11 @@ Command AddTest(Syntax app) {
                   app_test::kDefaultBudget + ", or no limit with --seeds)")
       .Duration(std::chrono::seconds(1), kLongest)
       .HiddenWhileEmpty();
+  test.Option("--jobs", arguments->jobs,
+              "Make this many runs at a time, each with its own TMPDIR. They must share no files")
+      .Between(1, app_test::kMaxJobs)
+      .ShowDefault()
+      .NotInConfig();
   test.Flag("--ci", arguments->infers_give_ups,
             "Count a run that only ends with an injected error as given up, which is the default. "
             "With --ci=false, only exit code 75 gives up")
@@ -283,7 +314,8 @@ Command AddTest(Syntax app) {
       "and exit with 0 if they are right, or with 75 if it gave up after a permitted error.\n"
       "The whole trace and output of each failure are saved under $TMPDIR.\n"
       "Exit codes: 0 passed, 1 failed, 2 the test cannot run, 3 fails even without faults,\n"
-      "4 inconclusive, because no run passed with a fault, or the search needs a larger --budget.\n"
+      "4 inconclusive, because no run passed with a fault, no replay repeated a failure,\n"
+      "or the search needs a larger --budget.\n"
       "Examples:\n"
       "  quorate test -- ./shop_test\n"
       "  quorate test --etcd-addr 127.0.0.1:2379 --budget 30m -- go test -count=1 ./...\n"

@@ -1,6 +1,7 @@
 #include "tools/app_test/trial.h"
 
 #include <filesystem>
+#include <future>
 #include <memory>
 #include <optional>
 #include <stdexcept>
@@ -39,11 +40,13 @@ Trial RunTrial(const TrialOptions& options, const FaultPlan& plan) {
   const std::unique_ptr<EtcdEndpoints, decltype(close)> closes_before_the_cluster(&etcd, close);
   etcd.Open(injector);
   // etcdctl rejects --endpoints while its variable is set.
-  programs.emplace(std::map<std::string, std::string>{
-      {"QUORATE_ENDPOINTS", cluster->endpoint(1)},
-      {"QUORATE_HTTP", cluster->http_address(1)},
-      {"QUORATE_HTTP_ENDPOINTS", testing::internal::NetworkOf(*cluster).ImitateHttpNodes()},
-      {"ETCDCTL_ENDPOINTS", options.etcd_port == 0 ? etcd.CommaSeparated() : ""}});
+  programs.emplace(
+      std::map<std::string, std::string>{
+          {"QUORATE_ENDPOINTS", cluster->endpoint(1)},
+          {"QUORATE_HTTP", cluster->http_address(1)},
+          {"QUORATE_HTTP_ENDPOINTS", testing::internal::NetworkOf(*cluster).ImitateHttpNodes()},
+          {"ETCDCTL_ENDPOINTS", options.etcd_port == 0 ? etcd.CommaSeparated() : ""}},
+      options.isolation);
   const auto must_stop = [&](std::chrono::nanoseconds elapsed) {
     return options.cancelled() || elapsed - injector.HeldTime() >= options.timeout;
   };
@@ -71,6 +74,19 @@ Trial RunTrial(const TrialOptions& options, const FaultPlan& plan) {
   if (!trial.end.ExitedWith(0) && !options.output_directory.empty())
     trial.end.output_file = programs->KeepOutput(options.output_directory);
   return trial;
+}
+
+std::vector<Trial> RunTrials(TrialOptions options, const std::vector<FaultPlan>& plans) {
+  options.isolation = Isolation::kBesideOthers;
+  const Reaper reaper;  // It outlives the threads.
+  std::vector<std::future<Trial>> threads;
+  threads.reserve(plans.size());
+  for (const FaultPlan& plan : plans)
+    threads.push_back(std::async(std::launch::async, RunTrial, options, plan));
+  std::vector<Trial> trials;
+  trials.reserve(plans.size());
+  for (std::future<Trial>& thread : threads) trials.push_back(thread.get());
+  return trials;
 }
 
 }  // namespace quorate::tools::app_test

@@ -46,6 +46,7 @@ struct TrialOptions {
   std::uint16_t client_port = 0;
   std::uint16_t http_port = 0;
   std::uint16_t etcd_port = 0;
+  Isolation isolation = Isolation::kNone;
   std::string output_directory{};  // keeps the output of a run that fails
   std::function<bool()> cancelled = [] { return false; };
 };
@@ -63,5 +64,7 @@ struct Trial {
 
 // Throws std::runtime_error if a port is in use, the node does not start, or the setup fails.
 Trial RunTrial(const TrialOptions& options, const FaultPlan& plan);
+// Makes the runs at the same time, and returns when all have ended. The ports must be 0.
+std::vector<Trial> RunTrials(TrialOptions options, const std::vector<FaultPlan>& plans);
 
 }  // namespace quorate::tools::app_test

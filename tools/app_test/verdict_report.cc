@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <format>
 #include <map>
 #include <set>
 #include <span>
@@ -65,7 +66,8 @@ std::string FormatConfirmation(const Failure& failure) {
   const Confirmation& runs = failure.confirmation;
   if (runs.with_faults == 0)
     return failure.reproduced ? "" : "Not confirmed: the search ended first.\n";
-  std::string text = failure.reproduced ? "Confirmed" : "Not confirmed";
+  std::string text = failure.WasRepeated() ? "Repeated" : "Not confirmed";
+  if (failure.reproduced) text = "Confirmed";
   text += ": the program failed in " + std::to_string(runs.failed_again) + " of " +
           std::to_string(runs.with_faults) + " replays, and in 0 of " +
           std::to_string(runs.without_faults) + " runs without faults.\n";
@@ -84,7 +86,8 @@ std::string FormatFailure(const Failure& failure, bool is_flaky,
                      : "FAILS WITHOUT FAULTS") +
            run;
   }
-  std::string text = "FAILED with " + Counted(failure.faults.size(), "fault");
+  std::string text = (failure.WasRepeated() ? "FAILED with " : "UNCONFIRMED failure with ") +
+                     Counted(failure.faults.size(), "fault");
   if (failure.seed != 0) {
     text += " (seed " + std::to_string(failure.seed) + " had " +
             std::to_string(failure.faults_before_shrinking) + ", and shrinking took " +
@@ -121,7 +124,7 @@ std::string NameOfSite(const Fault& fault) {
 std::vector<std::string> ListBySite(const std::vector<UntriedFault>& faults) {
   std::vector<std::string> lines;
   std::map<std::string, std::size_t> line_of_site;
-  for (const auto& [fault, after] : faults) {
+  for (const auto& [fault, after, is_library] : faults) {
     const auto [site, is_new] = line_of_site.emplace(
         NameOfSite(fault) + (after ? ", after " + Describe(*after) : ""), lines.size());
     if (is_new) lines.push_back(site->first);
@@ -170,6 +173,29 @@ std::string FormatEarlyEnd(const SearchResult& result) {
          ": use --budget 1h, with a part of the tests or of the --faults at a time.\n";
 }
 
+std::string SuggestJobs(const SearchResult& result) {
+  if (!result.ran_out_of_time || result.jobs > 1) return "";
+  return "If runs share no files and need no fixed address, --jobs 4 makes four at a time.\n";
+}
+
+std::uint64_t CountHandovers(const SearchResult& result) {
+  std::uint64_t handovers = 0;
+  for (const auto& [key, holding] : result.holdings) handovers += holding.handovers;
+  return handovers;
+}
+
+std::string FormatHoldings(const SearchResult& result) {
+  if (result.holdings.empty()) return "";
+  const auto changed = std::ranges::count_if(
+      result.holdings, [](const auto& one) { return one.second.handovers > 0; });
+  std::vector<std::string> unpaused;
+  unpaused.reserve(result.unpaused_holders.size());
+  for (const std::string& key : result.unpaused_holders) unpaused.push_back(Escape(key));
+  return std::format("Locks, elections and leases: {} of {} changed hands, {} in all runs.\n",
+                     changed, result.holdings.size(), Counted(CountHandovers(result), "time")) +
+         FormatList("Not tried, because no pause reached the holder", unpaused);
+}
+
 std::string FormatOmitted(const Coverage& coverage) {
   std::map<std::string, std::string> names_by_flag;
   for (const auto& [kind, flag] : coverage.omitted) {
@@ -197,7 +223,8 @@ Json CountsToJson(const FaultCounts& counts) {
 std::size_t CountUntried(const SearchResult& result) {
   const std::size_t of_sites =
       result.coverage ? result.coverage->total() - result.coverage->tried : 0;
-  return of_sites + result.long_leases.size() + result.fresh_reads.size() + result.missed_faults;
+  return of_sites + result.long_leases.size() + result.unpaused_holders.size() +
+         result.fresh_reads.size() + result.missed_faults;
 }
 
 std::string FormatCoverage(const SearchResult& result) {
@@ -227,7 +254,8 @@ std::string FormatCoverage(const SearchResult& result) {
             std::to_string(kPausesPerBudget) +
             " times their length.\n--faults revoked ends them early instead.\n";
   }
-  return text + FormatFreshReads(result) + FormatGiveUps(result) + FormatEarlyEnd(result);
+  return text + FormatHoldings(result) + FormatFreshReads(result) + FormatGiveUps(result) +
+         FormatEarlyEnd(result) + SuggestJobs(result);
 }
 
 std::string DescribeGiveUps(const SearchResult& result) {
@@ -249,6 +277,11 @@ bool IsUnfinished(const SearchResult& result) {
 }
 
 std::string ExplainInconclusive(const SearchResult& result) {
+  if (!result.failures.empty()) {
+    return Counted(result.failures.size(), "failure") + " that no replay has repeated, and " +
+           FormatCounts(result) +
+           (result.jobs > 1 ? "The runs may have disturbed each other. Try --jobs 1.\n" : "");
+  }
   if (result.gave_up > 0 || IsUnfinished(result)) return FormatCounts(result);
   if (result.saw_calls) return "none of the chosen faults applied to the program's calls.\n";
   return "no call arrived. The program must use the address in QUORATE_ENDPOINTS, QUORATE_HTTP or "
@@ -285,6 +318,7 @@ Json FailureToJson(const Failure& failure, const std::vector<std::string>& argum
   for (const CallRecord* call : report.calls) json["calls"].push_back(CallToJson(*call, report));
   json["omitted_calls"] = report.omitted_calls;
   json["reproduced"] = failure.reproduced;
+  json["unconfirmed"] = !failure.faults.empty() && !failure.WasRepeated();
   json["replay"] = failure.faults.empty() ? Json() : Json(ReplayCommand(failure, arguments));
   json["unhandled_error"] = failure.is_unhandled_error;
   json["sites"] = failure.causes;
@@ -303,7 +337,7 @@ Json CoverageToJson(const SearchResult& result) {
     if (FamilyOf(kind) != kind) left.back()["shape"] = TextOf(kind).name;
   };
   const auto add_each = [&](const std::vector<UntriedFault>& faults, const char* reason) {
-    for (const auto& [fault, after] : faults) {
+    for (const auto& [fault, after, is_library] : faults) {
       add(fault.kind, NameOfSite(fault), reason);
       if (after) left.back()["after"] = Describe(*after);
     }
@@ -314,6 +348,8 @@ Json CoverageToJson(const SearchResult& result) {
     add(FaultKind::kStale, Escape(site), "one_member");
   for (const auto& [key, time] : result.long_leases)
     add(FaultKind::kPause, Escape(key), "long_lease");
+  for (const std::string& key : result.unpaused_holders)
+    add(FaultKind::kPause, Escape(key), "no_pause");
   return {{"sites", coverage.sites},
           {"tried", coverage.tried},
           {"total", coverage.tried + left.size()},
@@ -324,12 +360,15 @@ Json CoverageToJson(const SearchResult& result) {
 std::string FormatCaveats(const SearchResult& result) {
   std::string text;
   const std::size_t untried = CountUntried(result);
-  if (!result.failures.empty()) {
+  const bool has_failed = !result.failures.empty() && result.verdict != Verdict::kInconclusive;
+  if (has_failed) {
     if (result.gave_up > 0) text = " " + Counted(result.gave_up, "other run") + " gave up.";
   } else if (untried > 0) {
     text =
         " " + Counted(untried, "fault shape") + (untried == 1 ? " was" : " were") + " not tried.";
   }
+  if (!has_failed && !result.holdings.empty() && CountHandovers(result) == 0)
+    text += " No lock, election or lease changed hands.";
   return IsUnfinished(result) ? text + " The search is unfinished." : text;
 }
 
@@ -338,6 +377,8 @@ std::string FormatResult(const SearchResult& result, const std::vector<std::stri
   if (result.verdict == Verdict::kPassed) return "PASSED: " + FormatCounts(result) + coverage;
   if (result.failures.empty()) return "INCONCLUSIVE: " + ExplainInconclusive(result) + coverage;
   std::string text;
+  if (result.verdict == Verdict::kInconclusive)
+    text = "INCONCLUSIVE: " + ExplainInconclusive(result);
   for (const Failure& failure : result.failures) {
     text.append(text.empty() ? "" : "\n")
         .append(FormatFailure(failure, result.is_flaky, arguments));
@@ -373,6 +414,8 @@ Json VerdictToJson(const SearchResult& result, const std::vector<std::string>& a
             {"omitted_faults", Json::array()},
             {"untested_leases", Json::array()},
             {"untested_reads", Json::array()},
+            {"handovers", CountHandovers(result)},
+            {"holdings", Json::array()},
             {"gave_up", Json::array()},
             {"missed_faults", result.missed_faults},
             {"unfinished", IsUnfinished(result)},
@@ -386,6 +429,10 @@ Json VerdictToJson(const SearchResult& result, const std::vector<std::string>& a
     json["omitted_faults"].push_back({{"name", TextOf(kind).name}, {"flag", flag}});
   for (const auto& [key, time] : result.long_leases) {
     json["untested_leases"].push_back({{"key", Escape(key)}, {"seconds", time.count()}});
+  }
+  for (const auto& [key, holding] : result.holdings) {
+    json["holdings"].push_back(
+        {{"key", Escape(key)}, {"handovers", holding.handovers}, {"paused", holding.was_paused}});
   }
   for (const Failure& failure : result.failures)
     json["failures"].push_back(FailureToJson(failure, arguments));
