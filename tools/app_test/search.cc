@@ -270,8 +270,9 @@ void Search::ConcludeHoldings() {
     std::chrono::seconds& longest = result_.long_leases[runner_.sites().PatternOf(key)];
     longest = std::max(longest, time_left);
   }
+  const bool knows_patterns = !runner_.plain_runs().empty();  // A replay may be the only run.
   for (const auto& [key, holding] : holdings_)
-    AddHolding(runner_.sites().PatternOf(key), holding, result_.holdings);
+    AddHolding(knows_patterns ? runner_.sites().PatternOf(key) : key, holding, result_.holdings);
   if (!result_.coverage || !Selects(FaultKind::kPause)) return;
   for (const auto& [pattern, holding] : result_.holdings) {
     // The holders of an etcd lock have their keys below its name.

@@ -163,6 +163,9 @@ void Sites::Learn(const RunRecord& run) {
   for (const CallRecord& call : run.calls) {
     for (const std::string_view part : PartsOf(call.site.key)) stems.insert(StemOf(part));
   }
+  for (const Holding& holding : run.holdings) {
+    for (const std::string_view part : PartsOf(holding.key)) stems.insert(StemOf(part));
+  }
   for (const std::string_view stem : stems) ++runs_by_word_[std::string(stem)];
 }
 
