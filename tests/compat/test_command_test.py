@@ -78,6 +78,13 @@ class TestCommand(ProgramTest):
         verdict = self.verdict(INCONCLUSIVE, "quorate get k; [ $? = 3 ]", "--ci", "--replay", "failed-read:1.0@get:k")
         self.assertEqual(verdict["gave_up"], [{"site": "get k", "faults": {"failed-read": 1}}])
 
+    def test_jobs_and_the_fields_of_holders(self) -> None:
+        verdict = self.verdict(FAILED, PAYS_TWICE, "--jobs", "2", "--replay", "lost-reply:1.0@incr:balance")
+        self.has_fields(verdict, "handovers holdings")
+        self.has_fields(verdict["failure"], "unconfirmed")
+        for flag in ADDRESS_FLAGS:
+            self.verdict(USAGE, "true", "--jobs", "2", flag, f"127.0.0.1:{free_ports(1)[0]}")
+
     def test_the_choice_of_shapes(self) -> None:
         script = "curl $QUORATE_HTTP/v1/keys/k; true"
         mild, both = {"failed-read"}, {"failed-read", "failed-read/error"}

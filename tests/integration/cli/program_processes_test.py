@@ -22,6 +22,15 @@ class Processes(ProgramTest):
             self.assertTrue(self.verdict(FAILS_WITHOUT_FAULTS, script, "--timeout", "2s")["failure"]["hung"])
             self.assertFalse(Path(f"/proc/{int(file.read())}").exists())
 
+    def test_jobs_have_their_own_nodes_files_and_processes(self) -> None:
+        with tempfile.NamedTemporaryFile("r") as file:
+            script = f"""mkdir $TMPDIR/mine || exit; setsid sleep 300 & echo $! >>{file.name}
+                         export QUORATE_DEADLINE=30s
+                         quorate incr a && quorate incr b && [ "$(quorate get a)" = 1 ] && kill -0 $!"""
+            flags = ("--jobs", "3", "--faults", "slow", "--seeds", "3")
+            self.assertEqual(self.verdict(PASSED, script, *flags)["runs"]["passed"], 3)
+            self.assertFalse(any(Path(f"/proc/{int(pid)}").exists() for pid in file))
+
     def test_a_restart_between_two_writes(self) -> None:
         script = "if quorate get member; then quorate del %s; quorate del %s; fi; ! quorate get disk"
         flags = ("--restartable", "--faults", "crash", "--setup", "quorate put member leaving && quorate put disk data")

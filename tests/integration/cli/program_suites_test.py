@@ -34,6 +34,15 @@ class Suites(ProgramTest):
         script = "until quorate put a v; do sleep 0.1; done & sleep 0.5; quorate put b v; code=$?; wait; exit $code"
         self.verdict(INCONCLUSIVE, script, "--replay", "outage/before:1.0@put:a")
 
+    def test_a_rejected_retry_does_not_mean_unpaid(self) -> None:
+        script = """keys=$QUORATE_HTTP/v1/keys
+                    for _ in 1 2; do reply=$(curl -sX PATCH -H %s:once "$keys/balance?incr=5"); done
+                    sleep 4; curl -f $keys/balance; [[ $? != 0 || $reply != *%s* ]]"""
+        replay = ("--replay", "outage/no-leader:1.0@PATCH:balance")
+        self.verdict(FAILED, script % ("Idempotency-Key", "NO_LEADER"), *replay)
+        self.verdict(PASSED, script % ("X-Idempotency-Key", "not_executed"), *replay)
+        self.verdict(INCONCLUSIVE, 'curl -fX PATCH "$QUORATE_HTTP/v1/keys/balance?incr=5"', *replay)
+
     def test_a_lease_that_expires_during_the_retries_of_its_renewal(self) -> None:
         script = """lease=$(quorate lease grant 2s); quorate put service here --lease $lease
                     until curl -sm 1 -X PATCH $QUORATE_HTTP/v1/leases/$lease; do sleep 0.1; done; quorate get service"""

@@ -302,11 +302,114 @@ TEST(FaultSearch, TheHeadlineOfAFailureCountsTheRunsThatGaveUp) {
 TEST(FaultSearch, AnInterruptedSearchKeepsItsFailuresAndNeverPasses) {
   for (const bool has_bug : {false, true}) {
     const SearchResult result = SearchOf([has_bug](Store& store) {
-                                  if (store.run_number == 5) throw Interrupted();
+                                  if (store.run_number == 6) throw Interrupted();
                                   return has_bug ? Charge(store) : WriteFourKeys(store);
                                 }).Sweep();
     EXPECT_TRUE(result.was_interrupted);
     EXPECT_EQ(result.verdict, has_bug ? Verdict::kFailed : Verdict::kInconclusive);
+  }
+}
+
+TEST(FaultSearch, AFailureThatNoReplayRepeatsIsUnconfirmedAndTheSearchContinues) {
+  for (const bool has_bug : {false, true}) {
+    const SearchResult result = SearchOf([has_bug](Store& store) {
+                                  WriteFourKeys(store);
+                                  if (store.run_number == 3) return store.FailCheck("luck");
+                                  return has_bug ? Charge(store) : ProgramEnd();
+                                }).Sweep();
+    EXPECT_EQ(result.verdict, has_bug ? Verdict::kFailed : Verdict::kInconclusive);
+    EXPECT_TRUE(Headline(result).starts_with(has_bug ? "FAILED" : "INCONCLUSIVE: 1 failure"));
+    EXPECT_TRUE(FormatVerdict(result, {}).contains("UNCONFIRMED failure with 1 fault"));
+    EXPECT_EQ(result.coverage->tried, result.coverage->total());
+  }
+}
+
+TEST(FaultSearch, ABugIsConfirmedAfterManyFailuresThatLookAlike) {
+  std::set<std::string> has_failed;
+  const SearchResult result =
+      SearchOf([&](Store& store) {
+        for (const char* key : {"w", "x", "y", "z"}) {
+          if (store.Put(key) == kLostReply && has_failed.insert(key).second)
+            return store.FailCheck("wrong");
+        }
+        return store.Put("last") == kLostReply ? store.FailCheck("wrong") : ProgramEnd();
+      }).Sweep();
+  EXPECT_EQ(result.verdict, Verdict::kFailed);
+  EXPECT_EQ(FirstCauses(result), Strings{"lost-reply on put last"});
+}
+
+TEST(FaultSearch, AWrongResultLeavesAnEighthOfTheBudgetForMore) {
+  int runs = 0;
+  const Program program = [&runs](Store& store) {
+    ++runs;
+    const ProgramEnd end = Charge(store);
+    for (char key = 'g'; key <= 'z'; ++key) store.Put({key});
+    return end;
+  };
+  const SearchResult result = SearchOf(program, seconds(80)).Sweep();
+  EXPECT_EQ(result.verdict, Verdict::kFailed);
+  EXPECT_EQ(runs, 19);  // two without faults, the failure, six to confirm it, and ten more
+}
+
+TEST(FaultSearch, APauseOfAHolderIsFirstAndTheLibraryIsLast) {
+  Strings order;
+  const Program program = [&order](Store& store) {
+    store.Put("session");
+    store.run.calls.back().text.is_library = true;
+    store.Put("data");
+    store.run.calls.back().candidates.push_back({kPause});
+    if (store.plan.listed().size() == 1) order.push_back(Describe(store.plan.listed()[0]));
+    return ProgramEnd();
+  };
+  const std::vector kinds = {kLostReply, kPause, kSlowLong};
+  EXPECT_EQ(SearchOf(program, seconds(1000), kinds).Sweep().verdict, Verdict::kPassed);
+  EXPECT_EQ(order, (Strings{"pause on put data", "lost-reply on put data", "slow/long on put data",
+                            "lost-reply on put session", "slow/long on put session"}));
+  const SearchResult unfinished = SearchOf(program, seconds(4), kinds).Sweep();
+  EXPECT_EQ(unfinished.verdict, Verdict::kPassed);
+  EXPECT_TRUE(FormatVerdict(unfinished, {}).contains("--jobs"));
+}
+
+TEST(FaultSearch, TheVerdictCountsHandoversAndListsHoldersWithoutAPause) {
+  for (const std::uint64_t handovers : {0U, 1U}) {
+    const Program program = [handovers](Store& store) {
+      store.run.holdings = {{"lock", handovers, true}, {"service"}};
+      return WriteFourKeys(store);
+    };
+    const SearchResult result = SearchOf(program, seconds(1000), {kSlow, kPause}).Sweep();
+    EXPECT_EQ(Headline(result).ends_with("No lock, election or lease changed hands."),
+              handovers == 0);
+    EXPECT_TRUE(
+        FormatVerdict(result, {}).contains(std::to_string(handovers) + " of 2 changed hands"));
+    EXPECT_EQ(VerdictToJson(result, {})["coverage"]["left"],
+              Json::parse(R"([{"fault":"pause","site":"service","reason":"no_pause"}])"));
+  }
+}
+
+TEST(FaultSearch, JobsShareTheSearchButAFailureMustRepeatAlone) {
+  for (const bool fails_alone : {false, true}) {
+    std::size_t most = 0;
+    const auto run_one = [fails_alone](const FaultPlan& plan, bool is_alone) {
+      Store store{plan, 0};
+      WriteFourKeys(store);
+      return Trial{fails_alone || !is_alone ? Charge(store) : (store.Put("account"), ProgramEnd()),
+                   store.run};
+    };
+    const SearchHost host{
+        [&](const FaultPlan& plan, const std::string&) { return run_one(plan, true); },
+        [] { return seconds(0); },
+        [&](const std::vector<PlannedRun>& runs) {
+          most = std::max(most, runs.size());
+          std::vector<Trial> trials;
+          trials.reserve(runs.size());
+          for (const PlannedRun& run : runs) trials.push_back(run_one(run.plan, false));
+          return trials;
+        }};
+    const SearchResult result =
+        Search(host, {.infers_give_ups = false, .jobs = 3}, {kLostReply, kSlow}).Sweep();
+    EXPECT_EQ(most, 3U);
+    EXPECT_EQ(result.coverage->tried, 10U);
+    EXPECT_EQ(result.verdict, fails_alone ? Verdict::kFailed : Verdict::kInconclusive);
   }
 }
 

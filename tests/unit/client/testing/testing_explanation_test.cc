@@ -241,6 +241,17 @@ TEST_F(TestingHints, ACompactionNeedsANewRead) {
   EXPECT_EQ(Hint(), "");
 }
 
+TEST_F(TestingHints, TheNoticeOfAnotherWatcherDoesNotHideARead) {
+  With(FaultKind::kCompacted, Changes({5})).is_lost = true;
+  Start(4).answer.status = Status::kCompacted;
+  CallRecord& second = Start(4);
+  second.answer.status = Status::kCompacted;
+  Read("k", 7);
+  EXPECT_TRUE(Hints("no read of the range followed before #3"));
+  second.text.client = "other";
+  EXPECT_EQ(Hint(), "");
+}
+
 TEST_F(TestingHints, ALagMattersOnlyIfTheProgramActsMeanwhile) {
   Start(4);
   CallRecord& event = With(FaultKind::kDelayedWatch, Changes({5}));

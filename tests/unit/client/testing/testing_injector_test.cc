@@ -19,8 +19,9 @@ using namespace std::chrono_literals;  // NOLINT(google-build-using-namespace)
 
 class TestingInjector : public ::testing::Test {
  public:
-  void Aim(FaultKind kind, const Site& site, std::chrono::milliseconds max_pause = 3s) {
-    FaultPlan plan = FaultPlan::Exactly({{kind, 1, 0, site}});
+  void Aim(FaultKind kind, const Site& site, std::chrono::milliseconds max_pause = 3s,
+           std::uint32_t variant = 0) {
+    FaultPlan plan = FaultPlan::Exactly({{kind, 1, variant, site}});
     plan.max_pause = max_pause;
     injector.Start(plan, [this] { ++kills; });
   }
@@ -47,6 +48,49 @@ TEST_F(TestingInjector, APauseHoldsRenewalsUntilTheLeaseHasExpired) {
   EXPECT_GE(injector.HeldTime(), 800ms);
 }
 
+TEST_F(TestingInjector, TheFirstPauseStopsTheSenderAmongManyHolders) {
+  Aim(FaultKind::kPause, {"put", "data"});
+  const LeaseKeeper keeper = client.KeepLeaseAlive(TakeLock(2s)).value();
+  Client other(cluster.client_options());
+  for (const char* key : {"a", "b", "c", "d", "e"})
+    ASSERT_TRUE(other.Put(key, "here", {.lease = other.GrantLease(1h).value().id}));
+  auto held = client.AsyncPut("data", "v", {.timeout = 60s}, boost::asio::use_future);
+  while (injector.Record().Faults().empty() && held.wait_for(5ms) != std::future_status::ready)
+    continue;
+  EXPECT_TRUE(other.Get("lock").value().found);
+  EXPECT_FALSE(client.Get("lock", {.timeout = 60s}).value().found);
+  EXPECT_TRUE(held.get());
+  for (const Holding& holding : injector.Record().holdings)
+    EXPECT_EQ(holding.was_paused, holding.key == "lock") << holding.key;
+}
+
+TEST_F(TestingInjector, AnElectionInSharedSessionsChangesHandsThroughLibraryCalls) {
+  injector.Start({});
+  for (const char* name : {"first", "second"}) {
+    const Session session = client.OpenSession().value();
+    ASSERT_TRUE(client.Campaign("leader", name, {.session = session}));
+    while (cluster.client().Get("leader").value().found) std::this_thread::sleep_for(5ms);
+  }
+  const RunRecord run = injector.Record();
+  ASSERT_EQ(run.holdings.size(), 1U);
+  EXPECT_EQ(run.holdings[0].handovers, 1U);
+  EXPECT_EQ(std::ranges::count(run.calls, Site{"unlock", "leader"}, &CallRecord::site), 2);
+  for (const CallRecord& call : run.calls)
+    EXPECT_EQ(call.text.is_library, call.site.operation != "lock") << call.site.operation;
+}
+
+TEST_F(TestingInjector, TransactionsWithDifferentOperationsAreDifferentSites) {
+  injector.Start({});
+  ASSERT_TRUE(client.Execute(Transaction().Then(Change::Put("job", "a"))));
+  ASSERT_TRUE(
+      client.Execute(Transaction().When(Compare::Missing("done")).Then(Change::Delete("job"))));
+  const RunRecord run = injector.Record();
+  EXPECT_EQ(run.calls.at(0).site, (Site{"txn/put", "job"}));
+  EXPECT_EQ(run.calls.at(1).site, (Site{"txn/if-del", "job"}));
+  EXPECT_FALSE(run.calls[0].site.Covers(run.calls[1].site));
+  EXPECT_TRUE((Site{"txn", "job"}.Covers(run.calls[1].site)));
+}
+
 TEST_F(TestingInjector, TheWaitAfterALostReleaseIsNoHang) {
   Aim(FaultKind::kLostRequest, {"release", "lock"});
   TakeLock(60s);
@@ -58,7 +102,7 @@ TEST_F(TestingInjector, TheWaitAfterALostReleaseIsNoHang) {
 }
 
 TEST_F(TestingInjector, AHeldCallDoesNotHoldItsConnection) {
-  Aim(FaultKind::kPause, {"put", "data"}, 2h);
+  Aim(FaultKind::kPause, {"put", "data"}, 2h, /*variant=*/1);
   TakeLock(1h);
   auto held = std::async(std::launch::async, [this] { return client.Put("data", "v"); });
   while (injector.Record().Faults().empty() && held.wait_for(5ms) != std::future_status::ready)
