@@ -46,7 +46,7 @@ class Rotation(unittest.TestCase):
             self.assertEqual({plan.workload for plan in tests}, set(search.all_workloads()))
             self.assertEqual(
                 set(nemesis.REGISTRY) - {name for plan in tests for name in plan.nemeses},
-                {"boot-slow", "upgrade", "upgrade-trial"},
+                {"boot-slow", "holders", "upgrade", "upgrade-trial"},
             )
             commands = "\n".join(f"{summary.command_of(plan)} " for plan in tests)
             for words in (

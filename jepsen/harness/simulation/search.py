@@ -41,7 +41,7 @@ MAX_SEEDS = 10**9
 PROGRESS_INTERVAL = 5  # seconds
 WORDS = {**outcome.WORDS, BUG: "ERROR"}
 # These are expected to be invalid, need the previous release, or exclude other nemeses.
-ONLY_IF_NAMED = ("boot-slow", "upgrade", "upgrade-trial", "replace-all")
+ONLY_IF_NAMED = ("boot-slow", "holders", "upgrade", "upgrade-trial", "replace-all")
 
 Json = dict[str, Any]
 

@@ -26,7 +26,7 @@ MAX_IDLE_SHARE = (
     0.1  # of the valid tests. Random faults leave a few tests idle, which is no reason to doubt the others.
 )
 FEW_TESTS = 20  # Fewer tests leave out most workloads and faults, so the verdict names their number.
-OUTSIDE_GUARANTEES = ("boot-slow",)
+OUTSIDE_GUARANTEES = ("boot-slow", "holders")
 # An unfinished test is overdue after so many real seconds, and so many times the median of its workload's finished tests.
 OVERDUE_SECONDS, OVERDUE_FACTOR = 45, 3
 

@@ -62,7 +62,7 @@ class RealTimeSearch(unittest.TestCase):
         planned = [tests.plan_of(seed) for seed in range(1, 300)]
         self.assertEqual(
             set(nemesis.REGISTRY) - {name for plan in planned for name in plan.nemeses},
-            {*machine.unavailable, "boot-slow", "upgrade", "upgrade-trial"},
+            {*machine.unavailable, "boot-slow", "holders", "upgrade", "upgrade-trial"},
         )
         for plan in planned[:100]:
             test.check(plan, plan.nemeses)
