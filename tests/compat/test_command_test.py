@@ -82,6 +82,7 @@ class TestCommand(ProgramTest):
         verdict = self.verdict(FAILED, PAYS_TWICE, "--jobs", "2", "--replay", "lost-reply:1.0@incr:balance")
         self.has_fields(verdict, "handovers holdings")
         self.has_fields(verdict["failure"], "unconfirmed")
+        self.assertIn(" --jobs 2 ", verdict["failure"]["replay"])
         for flag in ADDRESS_FLAGS:
             self.verdict(USAGE, "true", "--jobs", "2", flag, f"127.0.0.1:{free_ports(1)[0]}")
 

@@ -82,6 +82,7 @@ SearchResult Search::Sweep() {
     RunAlternatives(Stage::kHard, start + budget / 4 * 3);
     CoverSites(Stage::kHardInRecovery, kEnd);
     RunAlternatives(Stage::kHard, kEnd);
+    RunAlternatives(Stage::kLibrary, kEnd);
   });
   result_.coverage = agenda_.coverage();
   if (result_.ran_out_of_time)

@@ -49,7 +49,8 @@ struct TestArguments {
     };
     add("--setup", setup);
     if (timeout != kDefaultTimeout) add("--timeout", timeout);
-    add("--budget", budget);  // It decides which leases get a pause.
+    add("--budget", budget);                            // It decides which leases get a pause.
+    if (jobs > 1) add("--jobs", std::to_string(jobs));  // It gives the run its own TMPDIR.
     add("--client-addr", client_address);
     add("--http-addr", http_address);
     add("--etcd-addr", etcd_address);

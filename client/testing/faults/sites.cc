@@ -94,9 +94,10 @@ Priority PriorityOf(const RunRecord& run, const CallRecord& call, Candidate cand
   using enum FaultKind;
   constexpr std::chrono::seconds kQuickLease{10};
   const FaultKind kind = candidate.kind;
+  // A read or watch of a lock's key looks like the library's, but may be that of an observer.
+  if (kind == kStale || kind == kBrokenWatch) return Priority::kSuggested;
   if (call.text.is_library && FamilyOf(kind) != kPause && kind != kRevoked)
     return Priority::kLibrary;
-  if (kind == kStale || kind == kBrokenWatch) return Priority::kSuggested;
   if (!call.IsOwnWrite()) return Priority::kUsual;
   if (kind == kPause && candidate.holder == 0 && !call.claims_keys)
     return run.longest_lease <= kQuickLease ? Priority::kFirst : Priority::kSuggested;

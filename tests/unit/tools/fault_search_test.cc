@@ -139,6 +139,15 @@ TEST(FaultSearch, VisitsLaterCallsOfASite) {
   EXPECT_EQ(FirstCauses(result), Strings{"slow on put key"});
 }
 
+TEST(FaultSearch, VisitsLaterCallsOfTheLibrary) {
+  const Program program = [](Store& store) {
+    store.Put("key");
+    store.run.calls.back().text.is_library = true;
+    return store.Put("key") == kSlow ? store.FailCheck("race") : ProgramEnd();
+  };
+  EXPECT_EQ(FirstCauses(SearchOf(program).Sweep()), Strings{"slow on put key"});
+}
+
 TEST(FaultSearch, FindsBugsThatNeedTwoFaults) {
   const SearchResult result = SearchOf([](Store& store) {
                                 int errors = 0;
@@ -368,6 +377,18 @@ TEST(FaultSearch, APauseOfAHolderIsFirstAndTheLibraryIsLast) {
   const SearchResult unfinished = SearchOf(program, seconds(4), kinds).Sweep();
   EXPECT_EQ(unfinished.verdict, Verdict::kPassed);
   EXPECT_TRUE(FormatVerdict(unfinished, {}).contains("--jobs"));
+}
+
+TEST(FaultSearch, APassNeedsTheFaultsThatMisleadAnObserverOfALock) {
+  const Program program = [](Store& store) {
+    store.Put("leader");
+    store.run.calls.back().text.is_library = true;
+    store.run.calls.back().candidates = {{kStale}, {kBrokenWatch}};
+    return ProgramEnd();
+  };
+  const std::vector kinds = {kStale, kBrokenWatch};
+  EXPECT_EQ(SearchOf(program, seconds(3), kinds).Sweep().verdict, Verdict::kInconclusive);
+  EXPECT_EQ(SearchOf(program, seconds(4), kinds).Sweep().verdict, Verdict::kPassed);
 }
 
 TEST(FaultSearch, TheVerdictCountsHandoversAndListsHoldersWithoutAPause) {
