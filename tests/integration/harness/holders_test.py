@@ -1,6 +1,7 @@
 """The relay of the user's program, the nemesis `holders` and the count of handovers, without a cluster."""
 
 import random
+import resource
 import signal
 import socket
 import subprocess
@@ -19,6 +20,7 @@ from harness.program.cluster_view import Change, HolderState
 from harness.program.holdings import Holdings
 from harness.program.tap.calls import LEASE, SESSION, Call, HolderId
 from harness.program.tap.native import NativeDecoder
+from harness.program.tap.relay import Relay
 from harness.program.tap.traffic import Link, Traffic
 from harness.program.tap.web import WebDecoder
 
@@ -145,6 +147,16 @@ class Processes(unittest.TestCase):
             found = process_tree.owner_of_connection(parent, own.getsockname()[1], server.getsockname()[1])
         self.assertEqual((found.pid, found.freeze([])), (child.pid, [found]))
         wait_until(lambda: ") T " in Path(f"/proc/{child.pid}/stat").read_text(), 60, "it did not stop")
+
+
+class Descriptors(unittest.TestCase):
+    def test_the_relay_raises_the_limit_of_open_files(self):
+        limits = resource.getrlimit(resource.RLIMIT_NOFILE)
+        self.addCleanup(resource.setrlimit, resource.RLIMIT_NOFILE, limits)
+        resource.setrlimit(resource.RLIMIT_NOFILE, (256, limits[1]))
+        cluster = SimpleNamespace(directory=Path(), all_nodes=[], network=SimpleNamespace(client_routes={}))
+        Relay(cluster, Traffic(lambda: 0), None).close()
+        self.assertEqual(resource.getrlimit(resource.RLIMIT_NOFILE)[0], limits[1])
 
 
 class Handovers(unittest.TestCase):

@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import functools
+import resource
 import socket
 import ssl
 import struct
@@ -42,6 +43,7 @@ class Relay:
 
     def __init__(self, cluster: Cluster, traffic: Traffic, find_process: Callable[[int, int], Process | None]) -> None:
         """`find_process` gets the two ports of a connection."""
+        _raise_file_limit()
         self._traffic, self._find_process = traffic, find_process
         self._certificates = cluster.directory / "certs"
         self._claims: list[socket.socket] = []
@@ -178,6 +180,12 @@ class Relay:
                 await program.drain()
         await _wait_while_stalled(link)
         program.close()
+
+
+def _raise_file_limit() -> None:
+    """Each connection of the program takes two descriptors of the harness, and the usual soft limit is 1,024."""
+    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
 
 
 async def _wait_while_stalled(link: Link) -> bool:
