@@ -8,7 +8,6 @@ Nodes die with this process, however it ends (processes.py). With `network=` the
 """
 
 import atexit
-import http.client
 import json
 import os
 import pathlib
@@ -28,7 +27,7 @@ import net
 import preloading
 import simulated
 from failure_text import Exit
-from poller import Poller
+from poller import Poller, new_connection
 from installation import RUNTIME_VARIABLES
 from processes import BIN, DIE_WITH_PARENT, ROOT, spawn, start_of, undisturbed  # some of them for those who import this module
 
@@ -291,8 +290,7 @@ class Node:
     def connection(self, timeout, etcd=False):
         """An http.client connection to the HTTP port or the etcd port."""
         host, port = self.host.strip("[]"), self.etcd_port if etcd else self.http_port
-        return (http.client.HTTPSConnection(host, port, timeout=timeout, context=self.tls) if self.tls
-                else http.client.HTTPConnection(host, port, timeout=timeout))
+        return new_connection(host, port, timeout, self.tls)
 
     def poller(self, timeout=1, etcd=False):
         """A context manager with `http` and `status`, for repeated requests of one thread to the HTTP port or the etcd port."""

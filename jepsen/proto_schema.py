@@ -86,16 +86,19 @@ class Schema:
         for name, value in values.items():
             field = self.messages[kind][name]
             if value is not None:
-                parts += [self._encode_field(field, one) for one in (value if field.repeated else [value])]
+                for one in value if field.repeated else (value,):
+                    parts.append(self._encode_field(field, one))
         return b"".join(parts)
 
     def decode(self, kind: str, data: bytes) -> Message:
         """Returns enums as names, and ignores unknown fields."""
         message, sent = Message(self, kind), wire.decode(data)
         for field in self.messages[kind].values():
+            if field.number not in sent:
+                continue
             if values := [
                 self._decode_value(field.kind, one)
-                for raw in sent.get(field.number, ())
+                for raw in sent[field.number]
                 for one in self._unpack(field.kind, raw)
             ]:
                 message[field.name] = values if field.repeated else values[-1]
@@ -106,10 +109,10 @@ class Schema:
             return wire.fixed64(field.number, value)
         if field.kind == "sint64":
             value = wire.zigzag(value)
-        elif isinstance(value, Mapping):
-            value = self.encode(field.kind, value)
         elif isinstance(value, str):
             value = self.enums[field.kind][value] if field.kind in self.enums else value.encode()
+        elif field.kind in self.messages and isinstance(value, Mapping):
+            value = self.encode(field.kind, value)
         return wire.encode((field.number, value % (1 << 64) if isinstance(value, int) else value))
 
     def _unpack(self, kind: str, raw: Any) -> Iterator[Any]:

@@ -5,6 +5,7 @@ rest on the client library it helps to test. One Connection is for one thread.
 """
 
 import enum
+import functools
 import socket
 import struct
 from dataclasses import dataclass, field
@@ -81,7 +82,12 @@ class Lost(Exception):
 
 # Protobuf, as much as the contract needs.
 
+_ONE_BYTE = {number: bytes([number]) for number in range(0x80)}
+
+
 def varint(number):
+    if number in _ONE_BYTE:
+        return _ONE_BYTE[number]
     out = bytearray()
     while number >= 0x80:
         out.append(number & 0x7F | 0x80)
@@ -124,17 +130,17 @@ def read_varint(data, at):
 
 def decode(data):
     """Field number -> list of values, in order. Nested messages stay bytes."""
-    fields, at = {}, 0
-    while at < len(data):
-        tag, at = read_varint(data, at)
+    fields, at, end = {}, 0, len(data)
+    while at < end:
+        # Most numbers have one byte, and a call for each would double the time.
+        tag, at = (data[at], at + 1) if data[at] < 0x80 else read_varint(data, at)
         kind = tag & 7
-        if kind == 0:
-            value, at = read_varint(data, at)
+        if kind == 0 or kind == 2:
+            value, at = (data[at], at + 1) if data[at] < 0x80 else read_varint(data, at)
+            if kind == 2:
+                value, at = data[at:at + value], at + value
         elif kind == 1:
             value, at = struct.unpack_from("<Q", data, at)[0], at + 8
-        elif kind == 2:
-            size, at = read_varint(data, at)
-            value, at = data[at:at + size], at + size
         elif kind == 5:
             value, at = struct.unpack_from("<I", data, at)[0], at + 4
         else:
@@ -350,10 +356,15 @@ class Reply:
 
 def parse_error(data):
     """A Reply with nothing but the refusal."""
+    return Reply(**_error_fields(data))
+
+
+@functools.lru_cache(maxsize=256)  # A node repeats the same few errors throughout a fault.
+def _error_fields(data):
     fields = decode(data)
     hint = decode(first(fields, 3, b""))
-    return Reply(code=Code(first(fields, 1)), message=first(fields, 2, b"").decode(errors="replace"), leader_hint=first(hint, 1),
-                 have=first(fields, 4), want=first(fields, 5), age_us=first(fields, 6), because=Code(first(fields, 7)))
+    return dict(code=Code(first(fields, 1)), message=first(fields, 2, b"").decode(errors="replace"), leader_hint=first(hint, 1),
+                have=first(fields, 4), want=first(fields, 5), age_us=first(fields, 6), because=Code(first(fields, 7)))
 
 
 def parse_certificate(data):
@@ -367,7 +378,10 @@ def parse_certificate(data):
 def parse_reply(header, body):
     fields = decode(header)
     reply = parse_error(fields[1][-1]) if 1 in fields else Reply()
-    reply.mod_index, reply.found, reply.value = first(fields, 3), bool(first(fields, 4)), body
+    reply.value = body
+    if fields.keys() == {1}:
+        return reply
+    reply.mod_index, reply.found = first(fields, 3), bool(first(fields, 4))
     reply.existed = bool(first(fields, 11)) if 11 in fields else None
     reply.explained, reply.repeated = 5 in fields, bool(first(fields, 6))
     reply.create_index, reply.version, reply.lease = first(fields, 8), first(fields, 9), first(fields, 10)

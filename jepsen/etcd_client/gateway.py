@@ -7,6 +7,8 @@ import ssl
 from collections.abc import Mapping
 from typing import Any
 
+from poller import new_connection
+
 
 def b64(data: str | bytes) -> str:
     return base64.b64encode(data.encode() if isinstance(data, str) else data).decode()
@@ -51,11 +53,7 @@ class JsonClient:
         self, path: str, body: Any = None, headers: Mapping[str, str] | None = None, method: str = "POST"
     ) -> JsonStream:
         """`body` is a dictionary, or the exact text or bytes."""
-        connection = (
-            http.client.HTTPSConnection(*self.address, timeout=self.timeout, context=self.tls)
-            if self.tls
-            else http.client.HTTPConnection(*self.address, timeout=self.timeout)
-        )
+        connection = new_connection(*self.address, self.timeout, self.tls)
         try:
             connection.request(
                 method,

@@ -46,12 +46,11 @@ class Decoder:
         weakref.finalize(self, _library().nghttp2_hd_inflate_del, self._inflater).atexit = False
 
     def decode(self, block: bytes) -> dict[str, str]:
-        headers = {}
+        headers: dict[str, str] = {}
+        header, flags = Header(), ctypes.c_int()
+        inflate, outputs = _library().nghttp2_hd_inflate_hd2, (ctypes.byref(header), ctypes.byref(flags))
         while True:
-            header, flags = Header(), ctypes.c_int()
-            used = _library().nghttp2_hd_inflate_hd2(
-                self._inflater, ctypes.byref(header), ctypes.byref(flags), block, ctypes.c_size_t(len(block)), 1
-            )
+            used = inflate(self._inflater, *outputs, block, ctypes.c_size_t(len(block)), 1)
             if used < 0:
                 raise ConnectionError("the server sent an invalid header block")
             if flags.value & EMIT:

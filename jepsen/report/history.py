@@ -129,6 +129,8 @@ def _lines(file):
 
 def count(value):
     """A whole number from 0 that JavaScript can hold, else None."""
+    if type(value) is int:  # the usual case, about ten times for each line
+        return value if 0 <= value < MAX_COUNT else None
     if isinstance(value, bool) or not isinstance(value, (int, float)) or not 0 <= value < MAX_COUNT:
         return None
     return int(value)

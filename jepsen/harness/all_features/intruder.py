@@ -65,8 +65,13 @@ def attempts(node: int) -> dict[str, Request]:
     }
 
 
-def history_attempts(index: int) -> dict[str, Request]:
-    """Range transactions, and the requests for history, leases, backup records and global prefixes. `index` is a recent one."""
+def as_of_attempt(index: int) -> dict[str, Request]:
+    """The only request that changes between rounds. `index` is a recent one."""
+    return {"as-of read": messages.get_request(DATA + "intruder", wire.as_of(max(1, index)), DEADLINE_MS)}
+
+
+def history_attempts() -> dict[str, Request]:
+    """Range transactions, and the requests for history, leases, backup records and global prefixes."""
     key, level = DATA + "intruder", wire.Freshness(on_unmet="serve")
     commands: list[messages.Json] = [
         {
@@ -83,7 +88,7 @@ def history_attempts(index: int) -> dict[str, Request]:
     ]
     return {
         **{one["kind"]: messages.write_request(messages.encode_command(one), DEADLINE_MS) for one in commands},
-        "as-of read": messages.get_request(key, wire.as_of(max(1, index)), DEADLINE_MS),
+        **as_of_attempt(1),
         "versions": messages.versions_request(key, level, DEADLINE_MS),
         "lease keys": messages.lease_request(1, level, DEADLINE_MS),
     }
@@ -95,7 +100,7 @@ class Intruder:
     def __init__(self, node: Node, certs: Path, journal: Journal) -> None:
         self._node, self._journal = node, journal
         self._connections = Connections(tls_context(certs, USER))
-        self._attempts = attempts(node.id)
+        self._attempts = attempts(node.id) | history_attempts()
         self._codes: collections.Counter[str] = collections.Counter()
         self._succeeded: set[str] = set()
 
@@ -125,7 +130,7 @@ class Intruder:
             pass
 
     def _round(self) -> None:
-        requests = self._attempts | history_attempts(self._journal.acknowledged)
+        requests = self._attempts | as_of_attempt(self._journal.acknowledged)
         for name, reply in zip(requests, self._connections.call(self._node, list(requests.values()))):
             self._codes[reply.code.name] += 1
             if reply.ok and name not in self._succeeded:

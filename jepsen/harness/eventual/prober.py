@@ -1,7 +1,6 @@
 """Sends eventual reads through each port of each member. They read a key that never exists."""
 
 import contextlib
-import dataclasses
 import threading
 from collections.abc import Callable, Iterator
 
@@ -59,7 +58,7 @@ class Prober:
         """Writes eventual.jsonl, and returns a row of results.json."""
         with contextlib.closing(Recording(self._recording.path.with_name("eventual.jsonl"))) as journal:
             for read in self._reads:
-                journal.emit(dataclasses.asdict(read))
+                journal.emit(vars(read))
         in_a_row = SIMULATED_FAILURES if self._plan.simulate else REAL_FAILURES
         return checker.check(self._reads, faults, stalls, in_a_row, self._joining)
 

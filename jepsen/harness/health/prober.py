@@ -4,7 +4,6 @@ Each write deletes a key that never exists. It goes through the leader's log, bu
 """
 
 import contextlib
-import dataclasses
 import json
 import threading
 from collections.abc import Callable, Iterator
@@ -112,7 +111,7 @@ class Prober:
         """Writes health.jsonl, and returns a row of results.json."""
         with contextlib.closing(Recording(self._recording.path.with_name("health.jsonl"))) as journal:
             for sample in self.samples:
-                journal.emit(dataclasses.asdict(sample))
+                journal.emit(vars(sample))
         return checker.check(self.samples, stalls)
 
     def _start(self, probe: Callable[..., None], *arguments: object) -> None:
