@@ -274,8 +274,8 @@ class Locker:
         key = f"{LOCKS}{chance.randrange(2)}"
         acquire = {"kind": "cas", "key": key, "value": str(session), "mod_index": 0, "attach": True}
         first = self.caller.write(acquire, session, 1)["index"]
-        work = {"kind": "put", "key": f"{LOCKS}work", "value": str(session), "ttl_us": 100_000, "guard": key}
-        release = {"kind": "delete", "key": key, "guard": key}
+        work: Json = {"kind": "put", "key": f"{LOCKS}work", "value": str(session), "ttl_us": 100_000, "guard": key}
+        release: Json = {"kind": "delete", "key": key, "guard": key}
         if chance.random() < 0.4 and self._rise.is_new(self.caller.journal.acknowledged):
             # Only the revision tells two acquisitions of one session apart.
             self.caller.write_all([{**command, "guard_revision": first} for command in (work, release)], session, 2)

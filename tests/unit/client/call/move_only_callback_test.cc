@@ -72,7 +72,7 @@ template <typename Struct, typename R, typename... Args>
 void CallInCopy(Struct options, Callback<R(Args...)> Struct::* field) {
   const Struct copy = options;
   options = {};
-  [&](std::remove_cvref_t<Args>... arguments) {
+  [&](const std::remove_cvref_t<Args>&... arguments) {
     (copy.*field)(arguments...);
   }(std::remove_cvref_t<Args>()...);
 }
