@@ -13,7 +13,7 @@ WITHOUT_BODY = (204, 304)
 
 def _read_headers(stream: BinaryIO) -> list[tuple[str, str]]:
     """Like http.client, it takes the end of the stream for the end of the headers."""
-    headers = []
+    headers: list[tuple[str, str]] = []
     for _ in range(MAX_HEADERS):
         line = stream.readline(MAX_LINE + 1)
         if len(line) > MAX_LINE:
