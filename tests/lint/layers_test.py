@@ -38,7 +38,7 @@ MAY_USE = {
     "storage/state": {"base", "raft", COMMON, WIRE},
     "src/node": {"base", "raft", *STORAGE, COMMON, WIRE},
     GATEWAY: {"base", MEMORY, FORMAT, "client", COMMON},
-    "src/http_api": {GATEWAY, MEMORY, FORMAT, DIAGNOSIS, "client", COMMON},
+    "src/http_api": {"base", GATEWAY, MEMORY, FORMAT, DIAGNOSIS, "client", COMMON},
     ETCD_ACCESS: {"base", FORMAT, "client", COMMON, WIRE, TLS},
     "src/etcd_format": {"base", COMMON},
     "src/etcd_api": {
